@@ -8,7 +8,7 @@ FOURTH_RELEASE = f02c3316
 FIFTH_RELEASE = dcf98994
 WITHOUT_ERASE = 2a139b9
 
-.PHONY: package package-test upgrade-test first-release-test browser-test page-looks webhook-test webhook-memory-test api-test
+.PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks webhook-test webhook-memory-test api-test
 .PHONY: deploy-test deploy-check alerts-test https-test
 
 ##@ Before a release
@@ -49,6 +49,9 @@ browser-test: build ## the chat page with Firefox, with certificates from pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
+
+random-user: build ## a seeded user clicks, types and goes back in the chat page, on a desktop and a phone; SEEDS=17 or SEEDS=1-200
+	SEEDS=$(if $(filter command line,$(origin SEEDS)),$(SEEDS),1-200) $(BROWSER_TEST) -k RandomUser
 
 page-looks: build ## save each state of the page in target/looks; PEOPLE=3000 is a large team, and AXE=axe.min.js checks accessibility
 	mkdir -p target/looks

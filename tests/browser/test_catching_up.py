@@ -1,9 +1,9 @@
-"""The lists of the side panel, and the page that starts without a server."""
+"""The inbox and the other lists, and the page that starts without a server."""
 
 from datetime import UTC, datetime
 
 from tests.browser.test_parts import agree, fill, use_menu
-from tests.harness.browser import CONTROL, PASSWORD, RELEASE, Case
+from tests.harness.browser import CONTROL, ENTER, PASSWORD, RELEASE, Case
 from tests.harness.servers import Client
 
 STORED = "return JSON.stringify(localStorage)"
@@ -32,7 +32,7 @@ class CatchingUp(Case):
 
     def test_unread_follows_the_rooms_until_all_is_marked_as_read(self):
         page, ann, bob = self.page, self.ann, self.bob
-        page.wait_for("#show-unread")
+        page.wait_for("#show-inbox")
         page.type("#field", CONTROL + "u" + RELEASE)
         expect_list(page)
         post(bob, "plans", "a reply", post(ann, "plans", "a question"))
@@ -60,19 +60,51 @@ class CatchingUp(Case):
         post(bob, "plans", "one more")
         expect_list(page, "one more")
         page.click("#rooms .section:not([hidden]) h3 button")
-        page.until("the room without news is folded away", lambda: page.texts("#rooms li:not([hidden]) span:first-child") == ["lobby", "plans"])
+        for _ in ("at once", "after a reload"):
+            page.until("the room without news is folded away", lambda: page.texts("#rooms li:not([hidden]) span:first-child") == ["lobby", "plans"])
+            expect_list(page, "one more")
+            page.reload()
+
+    def test_the_inbox_takes_reactions_and_replies(self):
+        page, bob = self.page, self.bob
+        index = post(bob, "plans", "who can help?")
+        page.click("#show-inbox")
+        page.click("#side [name=react]")
+        page.wait_for(".picker h3", "Smileys")
+        page.press("rocket" + ENTER)
+        page.wait_for("#side .reactions", "🚀 1")
+        page.click("#side [name=reply]")
+        page.wait_for("#thread .body", "who can help?")
+        page.press("I can" + ENTER)
+        page.wait_for("#thread [data-state=safe]", "I can")
+        self.assertEqual(bob.ask("THREAD", room_id="plans", content={"index": index})["content"]["messages"][-1]["content"], "I can")
+        page.call("/back", {})
+        page.until("only the thread is closed", lambda: not page.shows("#thread") and page.shows("#side"))
+
+    def test_later_lists_a_saved_message_once_with_its_reminder(self):
+        page = self.page
+        for text in ("first", "second"):
+            self.ann.ask("MARK", room_id="plans", content={"mark": "saved", "index": post(self.bob, "plans", text)})
+        page.click("#show-later")
+        expect_list(page, "second", "first")
+        page.click("#side .entry:last-child [name=later]")
+        fill(page, "timer")
+        page.wait_for("#side .entry:first-child .jump", "Reminder")
+        page.wait_for("#side .entry:first-child", "first")
+        self.assertEqual(len(page.texts("#side .entry")), 2)
 
     def test_threads_are_listed_before_anybody_answers(self):
         page, ann, bob = self.page, self.ann, self.bob
         chosen, answered, other = (post(bob, "plans", text) for text in ("chosen", "answered", "of others"))
-        page.click("#show-threads")
+        page.click("#show-inbox")
+        page.click("#side [name=threads]")
         post(bob, "plans", "a reply", other)
         ann.ask("MARK", room_id="plans", content={"mark": "followed", "index": chosen})
         post(ann, "plans", "my reply", answered)
         expect_list(page, "answered", "chosen")
         post(bob, "plans", "news", chosen)
         page.wait_for("#side .entry:first-child", "1 new")
-        page.click("#side .quiet")
+        page.click("#side [title=Unfollow]")
         expect_list(page, "answered")
         with Client(self.servers.servers[0], "guest", rooms=["plans"]) as guest, self.assertRaisesRegex(AssertionError, "account"):
             guest.ask("THREAD", room_id="plans", content={"followed": True})
@@ -87,7 +119,7 @@ class CatchingUp(Case):
         self.bob.ask("PIN", room_id="lobby", content={"index": index})
         self.page.click("#side .jump")
         self.page.wait_for(".target", "the rules")
-        self.page.click("#side .quiet")
+        self.page.click("#side [title=Unpin]")
         self.page.wait_for("#side-state", "Nothing is pinned")
 
     def test_a_reminder_keeps_its_local_time_in_summer_and_in_winter(self):
@@ -127,6 +159,6 @@ class CatchingUp(Case):
         server.start()
         page.say("back again")
         page.until("the history has replaced the copy", lambda: page.messages() == ["the door code", "back again"])
-        page.click("#leave")
+        page.own_menu("#leave")
         page.wait_for("#name")
         self.assertNotRegex(page.js(STORED), "door code|Bob Berg|Checkout")

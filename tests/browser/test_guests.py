@@ -63,15 +63,21 @@ class Guests(Case):
         ann.click("#rooms a[href='#lobby']")
         ann.wait_for("#title", "lobby")
         eve.say("oops")
-        delete = "document.querySelector('.message:last-child').focus(); document.querySelector('.message:last-child .delete')?.click()"
-        # The first click only asks.
-        eve.js(delete)
-        eve.wait_for(".delete.says")
+
+        def ask_to_delete():
+            eve.click(".message:last-child time")
+            eve.click(".message:last-child .others")
+            eve.click(".menu [name=delete]")
+
+        ask_to_delete()
+        eve.click(".question .plain")
         eve.type("#field", "/nick eva" + ENTER)
         eve.wait_for("#me", "eva")
         eve.say("better")
         ann.wait_for(".message:last-child b", "eva")
-        eve.until("it is deleted for both", lambda: eve.js(delete) or ann.messages() == eve.messages() == ["waves", "oops", "This message was deleted."])
+        ask_to_delete()
+        eve.click(".question .danger")
+        eve.until("it is deleted for both", lambda: ann.messages() == eve.messages() == ["waves", "oops", "This message was deleted."])
 
     def test_a_page_goes_on_after_a_reload_and_runs_nothing_that_others_wrote(self):
         cluster = self.cluster(["127.0.0.1"], design="ring")

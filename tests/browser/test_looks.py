@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 from tests.browser.test_parts import outcome
-from tests.harness.browser import ESCAPE, PASSWORD, Case
+from tests.harness.browser import ENTER, ESCAPE, PASSWORD, Case
 from tests.harness.servers import ROOT, Client
 
 MEETING = "https://meet.example.test/"
@@ -21,12 +21,16 @@ STATES = {
     "pins": ["#room-menu", ".menu [name=pins]"],
     "viewer": [".picture"],
     "emoji": ["#composer [name=react]"],
-    **{name: ["#show-rooms", f"#show-{name}"] for name in ("unread", "threads", "later", "saved", "inbox", "people", "quiet", "help", "admin")},
+    **{name: ["#show-rooms", f"#show-{name}"] for name in ("inbox", "later", "people", "admin")},
+    **{name: ["#show-rooms", "#show-inbox", f"#side [name={name}]"] for name in ("mentions", "threads")},
+    "reply": ["#show-rooms", "#show-inbox", "#side [name=threads]", "#side [name=reply]"],
+    "own": ["#show-rooms", "#me"],
+    **{name: ["#show-rooms", "#me", f"#show-{name}"] for name in ("profile", "logins", "mail", "quiet", "help")},
+    "search": ["#show-search"],
     "card": ["#show-members", "#members-panel [data-person=bob]"],
     "send-later": ["#send-later"],
     "groups": ["#show-rooms", "#show-admin", ".sheet nav [name=groups]"],
     "finder": ["#show-rooms", "#find"],
-    "account": ["#show-rooms", "#me"],
     "team": ["#show-rooms", "#show-admin", ".sheet nav [name=team]"],
 }
 FAULTS = """return axe.run({resultTypes: ['violations'], rules: {'target-size': {enabled: true}}}).then(({violations}) =>
@@ -90,7 +94,7 @@ class Looks(Case):
         for is_phone in (False, True):
             page = self.browser(cluster.url() + "#release", is_phone=is_phone)
             if not is_phone:
-                page.devtools("Emulation.setDeviceMetricsOverride", width=1280, height=800, deviceScaleFactor=1, mobile=False)
+                page.devtools("Emulation.setDeviceMetricsOverride", width=1440, height=900, deviceScaleFactor=1, mobile=False)
             self.look(page, "login")
             page.log_in("alice", PASSWORD)
             page.wait_for(".replies")
@@ -102,7 +106,7 @@ class Looks(Case):
                     self.enterContext(Client(cluster.servers[0], name, PASSWORD, ()))
                 page.wait_for("#here", "Carol")
                 self.look(page, "room")
-                page.click("#me")
+                page.own_menu("#show-profile")
                 page.wait_for("[name=photo]")
                 page.attach(ROOT / "src/gateway/web/chat/icon.png", "[name=photo]")
                 outcome(page, "photo", "saved")
@@ -115,9 +119,11 @@ class Looks(Case):
                 for step in STATES[name]:
                     if step not in ([".tools .others"] if is_phone else ["#show-rooms", "#show-members"]):
                         page.click(step)
+                if name == "search":
+                    page.type("#search-field", "the" + ENTER)
+                    page.wait_for("#results mark")
                 self.look(page, name)
-                page.js("document.querySelector('dialog[open]')?.close()")
-                page.type("body", ESCAPE)
+                page.press(ESCAPE * 3)
             with Client(cluster.servers[0], "carol", PASSWORD, ()) as carol:
                 carol.say(f"\x01TAGS +roundtable/call\x01Join the call: {MEETING}{'0' * 32}", "alice+carol")
             page.wait_for("#ringing .join")

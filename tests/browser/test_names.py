@@ -83,7 +83,7 @@ class Team(Case):
             page.click(button)
             page.wait_for(f"{dialog} li")
             page.js("document.querySelector(arguments[0]).close()", dialog)
-        page.click("#leave")
+        page.own_menu("#leave")
         page.wait_for("#name")
         self.assertEqual(page.js("return document.body.outerHTML.match(/.{0,80}(last words|Merger|Takeover|Anna|Hugo)/g)"), None)
         page.log_in("mika", PASSWORD)
@@ -106,8 +106,9 @@ class Team(Case):
         self.warns("@hugo goodbye", "The account of Hugo Roth is disabled")
         page.wait_for("#members-panel [data-name=hugo]", "disabled account")
         page.screenshot("customer")
-        for name in ("pins", "inbox"):
-            page.click(f"#show-{name}")
+        for name, steps in {"pins": ["#show-pins"], "inbox": ["#show-inbox", "#side [name=mentions]"]}.items():
+            for step in steps:
+                page.click(step)
             page.wait_for("#side .download", "handbook.pdf")
             page.screenshot(name)
             page.click("#side-close")
@@ -141,7 +142,7 @@ class Team(Case):
         index = self.post("anna", "leads", "the budget is small")
         self.post("anna", "plans", "the budget is ready")
         page.until("the index has both", lambda: len(self.ask("anna", "SEARCH", query="budget")["messages"]) == 2)
-        page.type("#search-field", "budget" + ENTER)
+        page.search("budget" + ENTER)
         page.wait_for("#search-state", "1 result.")
         page.click("#search-close")
         page.js("location.hash = arguments[0]", f"leads/{index}")

@@ -63,7 +63,8 @@ class Notifications(Case):
         def subscribed():
             return json.loads(cluster.operate("status", "--format", "json").stdout)["limits"]["failing_pushes"]["most"]
 
-        page.click("#notifications")
+        page.own_menu("#notifications")
+        page.js("document.querySelector('#own-menu').close()")
         page.until("the servers have the subscription", lambda: subscribed() == 1)
         self.assertEqual(page.js("return window.subscription.options.applicationServerKey.length"), 65)
 
@@ -88,5 +89,6 @@ class Notifications(Case):
         page.wait_for(".message .body", "the first")
         self.assertEqual(page.js("return location.hash"), f"#tea/{index}")
 
-        page.click("#notifications")
+        page.own_menu("#notifications")
+        page.js("document.querySelector('#own-menu').close()")
         page.until("the subscription has ended", lambda: subscribed() == 0 and page.js("return !window.subscription"))

@@ -40,7 +40,7 @@ class Logins(Case):
         first = page.new_tab(self.servers.url())
         page.say("from the second tab")
         self.assertEqual(self.browsers(), 1)
-        page.click("#leave")
+        page.own_menu("#leave")
         page.until("the servers have forgotten the login", lambda: self.browsers() == 0)
         page.switch(first)
         page.wait_for("#password")

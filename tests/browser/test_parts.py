@@ -11,7 +11,7 @@ from tests.harness.browser import DIRECT, ENTER, PASSWORD, Case
 from tests.harness.servers import Client
 
 ESCAPE, RIGHT, DOWN = "\ue00c", "\ue014", "\ue015"
-ADMIN, ACCOUNT = "#show-admin", "#me"
+ADMIN = "#show-admin"
 NEW_PASSWORD = "another long phrase"
 
 
@@ -179,9 +179,12 @@ class Dialogs(Case):
     def test_a_user_ends_a_login_and_changes_the_password(self):
         page, other = self.page, self.browser(self.servers.url())
         other.log_in("alice", PASSWORD)
-        page.click(ACCOUNT)
-        fill(page, "display-name", display="Alice Ångström")
-        outcome(page, "display-name", "saved")
+        page.own_menu("#show-profile")
+        fill(page, "profile", display="Alice Ångström")
+        outcome(page, "profile", "saved")
+        page.click(".sheet [title=Close]")
+        page.own_menu("#show-logins")
+        page.wait_for(".devices")
         self.assertEqual(self.client("alice", PASSWORD).ask("PEOPLE")["content"]["people"][0]["display_name"], "Alice Ångström")
         page.screenshot("account")
         self.assertEqual(len([name for name in page.texts(".devices bdi") if name.endswith(" on Linux")]), 2)

@@ -8,7 +8,18 @@ import os
 import random
 from pathlib import Path
 
-from tests.harness.browser import ALT, CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP, Case
+from tests.harness.browser import (
+    ALT,
+    CONTROL,
+    ENTER,
+    ESCAPE,
+    PASSWORD,
+    RELEASE,
+    SHIFT,
+    TAB,
+    UP,
+    Case,
+)
 from tests.harness.servers import Client, until
 
 STEPS = 24
@@ -16,7 +27,7 @@ STEPS = 24
 BURST = 36
 SHORTCUTS = {
     **{f"Ctrl+{letter}": CONTROL + letter + RELEASE for letter in "kfujb"},
-    **{"Alt+Up": ALT + UP + RELEASE, "Up": UP, "Tab": TAB, "Shift+Tab": SHIFT + TAB + RELEASE},
+    "Alt+Up": ALT + UP + RELEASE, "Up": UP, "Tab": TAB, "Shift+Tab": SHIFT + TAB + RELEASE,
 }
 WORDS = ("go on", "ok so", "hi @b", "a b c")
 COPY = """const parts = {'text/plain': 'the notes', 'text/html': '<a href="https://a.example/">the notes</a>'};

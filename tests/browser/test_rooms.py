@@ -32,7 +32,7 @@ class Rooms(Case):
         return self.enterContext(Client(server, "anna", PASSWORD, rooms))
 
     def become(self, name):
-        self.page.click("#leave")
+        self.page.own_menu("#leave")
         self.page.log_in(name, PASSWORD)
 
     def make(self, title):
@@ -88,11 +88,10 @@ class Rooms(Case):
         page.click("#more-members")
         page.wait_for("#away", "Zoë")
         page.click("#room-menu")
-        self.assertEqual(page.texts(".menu button"), ["Members (62)", "Invite people", "Pinned messages", "Set the topic", "Add to favourites", "Leave this room"])
+        self.assertEqual(page.texts(".menu[open] button"), ["Members (62)", "Invite people", "Pinned messages", "Set the topic", "Add to favourites", "Leave this room"])
         page.click(".menu [name=members]")
-        page.type(".sheet input", "zo")
-        page.until("one member is found", lambda: page.texts(".sheet bdi") == ["Zoë"])
-        page.click(".sheet [title=Close]")
+        page.type("#members-field", "zo")
+        page.until("one member is found", lambda: page.texts("#members-panel [data-person]") == ["Zoë"])
         page.click("#greeting-all")
         page.wait_for("#finder-list li", f"#{TITLE} 1 memberWhat we build <b>next</b>")
         page.screenshot("directory")

@@ -33,7 +33,7 @@ class Search(Case):
         page.click("#search-more")
         page.wait_for("#search-state", "40 results")
         self.search(page, "cafe", "1 result")
-        self.assertEqual([page.texts("#results mark"), page.texts("#results p + p")], [["Café"], [lines[300]]])
+        self.assertEqual([page.texts("#results mark"), page.texts("#results .body")], [["Café"], [lines[300]]])
 
         page.click("#results a")
         self.check_context(page, lines)
@@ -42,13 +42,14 @@ class Search(Case):
         page.until("it is unread", lambda: page.label("plans") == "plans, 1 unread")
         page.js("navigator.clipboard.writeText = async (text) => { window.copied = text }")
         page.click(".target time")
-        page.type(".target .copy", ENTER)
+        page.type(".target .others", ENTER)
+        page.type(".menu [name=copy]", ENTER)
         link = page.until("the link is copied", lambda: page.js("return window.copied"))
         scroll = "document.querySelector('#scroller').scrollTop += 2000"
         page.until("scrolling leads to the end", lambda: page.js(scroll) or page.label("plans") == "plans")
         self.assertEqual(page.messages()[-150:], [*lines, "that is all", "news"][-150:])
 
-        page.click("#leave")
+        page.own_menu("#leave")
         page.go(link)
         page.log_in("alice", PASSWORD)
         self.check_context(page, lines)
@@ -64,7 +65,7 @@ class Search(Case):
 
     def search(self, page, query, state):
         """Asks again while the server is still indexing."""
-        page.type("#search-field", CONTROL + "a" + RELEASE + query + ENTER)
+        page.search(CONTROL + "a" + RELEASE + query + ENTER)
 
         def is_found():
             [said] = page.texts("#search-state")

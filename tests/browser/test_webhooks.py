@@ -51,6 +51,10 @@ class WebhookDialogs(Case):
         page.click(".sheet nav [name=webhooks]")
         page.wait_for(".sheet .rows", "@alerts in #lobby")
         page.screenshot("webhooks")
+        for verb, heading in (("disable", "Cannot post"), ("enable", "In use")):
+            team.servers.operate("user", verb, "alerts")
+            page.click(".sheet nav [name=webhooks]")
+            page.wait_for(".sheet h3", heading)
         fill(page, "revoke")
         agree(page)
         outcome(page, "revoke", "Revoked")

@@ -37,13 +37,15 @@ class Writing(Case):
         page.js("navigator.clipboard.writeText = async (text) => { window.copied = text }")
         page.click(".copy-code")
         self.assertEqual(page.js("return window.copied"), code)
-        page.click("#notifications")
+        page.own_menu("#notifications")
+        page.js("document.querySelector('#own-menu').close()")
         page.wait_for("#notice", "allow them")
 
         page.click("#room-menu")
         self.assertEqual([page.shows(f".menu [name={name}]") for name in ("edit", "private", "archive")], [True, False, False])
-        page.click(".menu [name=topic]")
-        fill(page, "topic", topic="green tea")
+        page.click(".menu [name=edit]")
+        page.wait_for("[name=heading]")
+        fill(page, "room", topic="green tea")
         page.wait_for("#topic", "green tea")
 
     def test_keys_and_suggestions_help_to_write(self):

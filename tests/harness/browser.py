@@ -247,6 +247,17 @@ class Browser:
         self.until("the page is connected", lambda: self.shows("#chat") and self.texts("#server")[0].startswith("on "))
         return self.texts("#server")[0].removeprefix("on ")
 
+    def own_menu(self, item):
+        """Clicks `item` in the menu behind the user's name. The menu stays open after a switch."""
+        if self.is_phone and not self.js("return document.body.dataset.panel"):
+            self.click("#show-rooms")
+        self.click("#me")
+        self.click(item)
+
+    def search(self, keys):
+        self.press(CONTROL + "f" + RELEASE)
+        self.type("#search-field", keys)
+
     def say(self, text):
         self.type("#field", text + ENTER)
         self.wait_for("[data-state=safe] .body", text)

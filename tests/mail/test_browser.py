@@ -43,7 +43,7 @@ class Page(MailCase):
 
         page = self.browser("about:blank")
         choose(page, link_in(self.post.wait("bob", "invited")), PASSWORD)
-        page.click("#me")
+        page.own_menu("#show-mail")
         submit(page, "test-push", "press the bell")
         submit(page, "test-mail", "on its way")
         page.picture("mail-account")
@@ -69,7 +69,7 @@ class Page(MailCase):
         submit(page, "stop", "no more mails")
         page.reload()
         page.server()
-        page.click("#me")
+        page.own_menu("#show-mail")
         submit(page, "collect", "are on")
         visit(page, next(it for it in mail.text.split() if "#alice+bob/" in it))
         page.until("the link shows its message", lambda: "are you there?" in page.js("return document.body.innerText"))
@@ -101,7 +101,7 @@ class Page(MailCase):
 
         page.reload()
         page.server()
-        page.click("#me")
+        page.own_menu("#show-mail")
         page.type("[name=address] input", "alcie@example.org" + ENTER)
         page.type("[name=proof] [name=password]", PASSWORD + ENTER)
         page.wait_for("[name=address] + .error", "No such user")

@@ -7,13 +7,12 @@
 // First, because it begins to connect.
 import * as _dial from "./session/dial.js";
 import { forgetHome, home } from "./model/home.js";
-import { offerNotifications, showTitle } from "./shell/attention.js";
+import { showTitle } from "./shell/attention.js";
 import { after } from "./session/clock.js";
 import { rootOf } from "./messages/commands.js";
 import { Connection } from "./session/connection.js";
 import { titles } from "./model/directory.js";
 import { $, isComposing } from "./widgets/dom.js";
-import { showDialog } from "./widgets/dialog.js";
 import { focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
 import { Entrance, invitation } from "./account/entrance.js";
 import { offerMail } from "./account/mail.js";
@@ -21,12 +20,11 @@ import { newSession } from "./session/errands.js";
 import { roomHandlers, tellOfLast } from "./model/events.js";
 import { Finder } from "./shell/finder.js";
 import { Inbox } from "./lists/inbox.js";
-import { showLater } from "./lists/later.js";
-import { showMarked } from "./lists/marked.js";
+import { showPins } from "./lists/pins.js";
+import { placeAt, showPlace } from "./lists/places.js";
 import { closeList } from "./lists/side_panel.js";
-import { showThreads } from "./lists/threads.js";
-import { openNextUnread, showUnread } from "./lists/unread.js";
-import { newCall } from "./messages/calls.js";
+import { openNextUnread } from "./lists/unread.js";
+import { startCall } from "./messages/calls.js";
 import { timers } from "./messages/timers.js";
 import { keepCopy, removeCopy, showCopiedRooms } from "./model/offline_copy.js";
 import { showCard } from "./shell/card.js";
@@ -49,7 +47,9 @@ import { Reading } from "./model/reading.js";
 import { LOBBY, Roster, isRoom } from "./model/roster.js";
 import { act, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
 import { counted } from "./text/text.js";
-import { offerThemes } from "./shell/theme.js";
+import { offerMemberList } from "./shell/member_list.js";
+import { offerOwnMenu } from "./shell/own_menu.js";
+import { addConversation, addRoom } from "./shell/room_list.js";
 import { clearView, refresh } from "./shell/view.js";
 
 // How often the page asks for new servers, renews the login, and looks whether it is another day.
@@ -91,15 +91,21 @@ function onGone(id) {
   go.openAnother();
 }
 
+// Any other address keeps the open room.
+function followAddress(hash) {
+  const [link, place, { roster }] = [linkIn(hash), placeAt(hash), chat];
+  if (link) follow(link);
+  else open(chat.present.id, undefined, false);
+  if (place) roster.settled.then(() => roster === chat.roster && roster.isKept && showPlace(place));
+}
+
 function show() {
   if (!$("chat").hidden) return;
   entrance.hide();
   $("chat").hidden = false;
   showCopiedRooms();
-  const link = linkIn(location.hash);
-  if (link) follow(link);
-  else open(chat.present.id, undefined, false);
-  refresh(inbox.count);
+  followAddress(location.hash);
+  refresh(inbox.badge);
   if (!chat.session.isOnline) outage.expect();
   focusOn();
 }
@@ -150,7 +156,7 @@ function askAgain() {
 /** A marker only lowers counts, and mostly there are none: the user reads along. @param {import("./model/rooms.js").Room} [room] */
 function onRead(room) {
   const { unread = 0, mentions = 0, marked } = room?.listing ?? {};
-  if (!room?.listing || room.unread + unread + mentions > 0 || marked || inbox.count) askAgain();
+  if (!room?.listing || room.unread + unread + mentions > 0 || marked || inbox.unread.length > 0) askAgain();
 }
 
 function poll() {
@@ -278,63 +284,56 @@ function onEvent(event) {
 
 // ---------------------------------------------------------------- buttons and keys
 
-const finder = new Finder({ open, makePrivate: go.makePrivateRoom, ask: (next) => act(chat.session.put(questions.status(undefined, next))) });
+const finder = new Finder({ open, makePrivate: go.makePrivateRoom, choosePeople: go.showPeople, ask: (next) => act(chat.session.put(questions.status(undefined, next))) });
 const outage = new Outage();
 const reach = new Reach(() => chat.session && act(chat.session.put(questions.servers())));
 const entrance = new Entrance({ start, show: showSoon, stop, warn });
 
-const ownAccount = () => ({ me: chat.session.name, role: chat.role, changePassword: (...change) => entrance.changePassword(...change) });
-
-$("find").onclick = $("greeting-all").onclick = () => finder.show();
+$("find").onclick = addRoom.onclick = $("greeting-all").onclick = () => finder.show();
 $("greeting-close").onclick = () => chat.roster.endGreeting();
 $("room-menu").onclick = async () => (await import("./shell/room_menu.js")).showRoomMenu(chat.present);
-$("show-inbox").onclick = () => inbox.show();
-$("show-unread").onclick = showUnread;
-$("show-threads").onclick = showThreads;
-$("show-later").onclick = showLater;
-$("show-saved").onclick = () => showMarked();
-$("show-pins").onclick = () => showMarked(chat.present);
+$("show-inbox").onclick = () => showPlace("unread");
+$("show-later").onclick = () => showPlace("later");
+$("show-pins").onclick = () => showPins(chat.present);
 $("side-close").onclick = closeList;
 $("send-later").onclick = () => composer.sendLater();
 $("start-call").onclick = () => {
-  go.toEnd();
-  send(chat.present.id, newCall());
+  const { id, title } = chat.present;
+  startCall(title, (text) => {
+    go.toEnd();
+    send(id, text);
+  });
 };
 $("chat").onclick = ({ target }) => {
   const named = target.closest("[data-person]");
   if (named && !named.closest("a")) showCard(named.dataset.person, named);
 };
-$("show-quiet").onclick = async () => (await import("./account/profile.js")).showQuietTimes();
-$("show-help").onclick = $("greeting-help").onclick = () => showDialog($("help"));
-$("greeting-notify").onclick = () => $("notifications").click();
+for (const [step, item] of Object.entries({ help: "show-help", notify: "notifications", profile: "show-profile" })) $(`greeting-${step}`).onclick = () => $(item).click();
 $("shade").onclick = go.closeDrawer;
-$("show-people").onclick = go.showPeople;
-$("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration(ownAccount());
-$("me").onclick = $("greeting-profile").onclick = async () => (await import("./account/account.js")).showAccount(ownAccount());
-$("leave").onclick = () => {
-  entrance.leave();
-  if (!chat.session) endPush();
-};
+addConversation.onclick = go.showPeople;
+$("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration();
 $("invite").onclick = go.showInvitation;
 $("visit").onclick = () => chat.roster.release(chat.present);
 $("to-end").onclick = go.toEnd;
 $("show-rooms").onclick = () => go.openDrawer("rooms");
-$("show-members").onclick = () => {
-  go.openDrawer("members");
-  chat.members.refresher.soon();
-};
 $("rooms").onclick = (event) => {
   const link = event.target.closest("a");
   if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   open(link.hash.slice(1));
 };
-$("scroller").onclick = $("thread-scroller").onclick = $("side-body").onclick = (event) => {
-  const link = takeLink(event, chat.session.servers.addresses);
+$("scroller").onclick = $("thread-scroller").onclick = $("side-body").onclick = $("results").onclick = (event) => {
+  const link = !event.defaultPrevented && takeLink(event, chat.session.servers.addresses);
   if (link) follow(link);
 };
-offerNotifications($("notifications"), () => keepPush(true).then(changed));
-offerThemes($("theme-switch"));
+offerMemberList();
+offerOwnMenu({
+  changePassword: (...change) => entrance.changePassword(...change),
+  leave() {
+    entrance.leave();
+    if (!chat.session) endPush();
+  },
+});
 onNotificationClick((id, seq) => chat.present && isRoom(id) && open(id, seq));
 
 document.onkeydown = (event) => {
@@ -342,9 +341,9 @@ document.onkeydown = (event) => {
   const { key, altKey, ctrlKey, metaKey, shiftKey, target } = event;
   if ((ctrlKey || metaKey) && key === "k") finder.show();
   // In the search field, the same keys open the browser's own search.
-  else if ((ctrlKey || metaKey) && key === "f" && !$("search").hidden && target !== search.field) search.focus();
-  else if ((ctrlKey || metaKey) && key === "u" && chat.roster.isKept) showUnread();
-  else if ((ctrlKey || metaKey) && key === "j" && chat.roster.isKept) inbox.show();
+  else if ((ctrlKey || metaKey) && key === "f" && !$("show-search").hidden && target !== search.field) search.focus();
+  else if ((ctrlKey || metaKey) && key === "u" && chat.roster.isKept) showPlace("unread");
+  else if ((ctrlKey || metaKey) && key === "j" && chat.roster.isKept) showPlace("mentions");
   else if (altKey && shiftKey && (key === "ArrowUp" || key === "ArrowDown")) openNextUnread(key === "ArrowUp");
   else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     const { sorted } = chat.roster;
@@ -358,9 +357,8 @@ document.onkeydown = (event) => {
 
 onAddress((hash) => {
   const id = hash.slice(1).toLowerCase();
-  const link = linkIn(hash);
   if (invitation()) location.reload();
-  else if (chat.present && link) follow(link);
+  else if (chat.present && (linkIn(hash) || placeAt(hash))) followAddress(hash);
   else if (chat.present && isRoom(id)) open(id);
 });
 // The user may have mended a certificate in another window.
@@ -379,7 +377,7 @@ onChange(() => {
   chat.connection?.show(chat.present?.id);
   followUnsent();
   keepCopy();
-  if (chat.present && !$("chat").hidden) refresh(inbox.count);
+  if (chat.present && !$("chat").hidden) refresh(inbox.badge);
 });
 
 offerMail();

@@ -52,6 +52,12 @@ async function showPushed({ room_id: tag, title: room = tag, index: seq, ms: tim
   return self.registration.showNotification(title, { tag, body, timestamp, data: { seq }, renotify: true });
 }
 
+// Without an open page, the number of mentions is unknown. The badge of the app then counts the rooms that have a notification.
+async function showBadge() {
+  if ((await self.clients.matchAll({ type: "window" })).length > 0) return;
+  await navigator.setAppBadge?.((await self.registration.getNotifications()).length).catch(() => {});
+}
+
 async function showRoom(room, seq) {
   const windows = await self.clients.matchAll({ type: "window" });
   const tab = windows.find(({ url }) => url.split(/[?#]/)[0] === PAGE);
@@ -67,7 +73,7 @@ self.addEventListener("fetch", (event) => {
   if (url === PAGE) event.respondWith(freshPage(event.request));
   else if (url.startsWith(`${PAGE}${VERSION}/`)) event.respondWith(file(event.request));
 });
-self.addEventListener("push", (event) => event.waitUntil(showPushed(event.data.json())));
+self.addEventListener("push", (event) => event.waitUntil(showPushed(event.data.json()).then(showBadge)));
 self.addEventListener("notificationclick", (event) => {
   event.notification.close();
   event.waitUntil(showRoom(event.notification.tag, event.notification.data?.seq));

@@ -1,7 +1,7 @@
-// The dialog for the user's own account: the display name, the password, and the devices that are logged in.
+// The dialogs for the user's own account: e-mail and push, the password, and the devices that are logged in.
 
 import { mailPart } from "./mail.js";
-import { profileForms } from "./profile.js";
+import { chat } from "../model/state.js";
 import { askWithProof } from "./proof.js";
 import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -13,29 +13,28 @@ import { factorPart, signOnPart, tokenPart, waysOf } from "./ways_in.js";
 const PASSWORD_MIN = 8;
 const DISPLAY_NAME_BYTES_MAX = 200;
 
-/**
- * @param {{me: string, changePassword: (old: string, chosen: string) => Promise<{code: string, reason: string} | undefined>}} page
- */
-export function showAccount({ me, changePassword }) {
-  const sheet = new Sheet("Your account");
+export function showMailAndPush() {
+  const sheet = new Sheet("E-mail and push");
   const ask = askWithProof(sheet.dialog);
-  sheet.show("Your account", async () => {
+  sheet.show("E-mail and push", () => mailPart(ask));
+}
+
+/** @param {(old: string, chosen: string, factor?: string) => Promise<{code: string, reason: string} | undefined>} changePassword */
+export function showLogins(changePassword) {
+  const sheet = new Sheet("Password and devices");
+  const [ask, me] = [askWithProof(sheet.dialog), chat.session.name];
+  sheet.show("Password and devices", async () => {
     const devices = new Devices(ask);
-    const mail = await mailPart(ask);
-    const [{ people }, ways] = await Promise.all([ask("PEOPLE", { names: [me] }), waysOf(ask, me), devices.load()]);
+    const [ways] = await Promise.all([waysOf(ask, me), devices.load()]);
     const changed = async (old, chosen, factor) => {
       const refusal = await changePassword(old, chosen, factor);
       if (refusal?.code === "CANCELLED") return false;
       if (refusal) throw refusal.code === "WRONG_PASSWORD" ? new Error("The current password is wrong.") : refusal;
       // The password is changed even if the list stays old.
       devices.load().catch(() => {});
-      mail.refresh();
       return true;
     };
     return [
-      displayNameForm(ask, { name: me, ...people?.[0] }),
-      ...profileForms(),
-      ...mail.parts,
       ...(ways?.linked || ways?.passwords === "no" ? [] : [element("h3", {}, "Password"), passwordForm(me, changed), ...factorPart(ways, changed)]),
       ...signOnPart(ways, ask, me),
       element("h3", {}, "Devices"),

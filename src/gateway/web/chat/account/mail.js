@@ -47,16 +47,15 @@ async function askAsStranger(content) {
   return answer;
 }
 
-/** The `parts` for the account's dialog. A new password may need a new confirmation, which `refresh` shows. @param {Ask} ask */
+/** The forms for the own address, and for the tests. @param {Ask} ask */
 export async function mailPart(ask) {
   const { offered, own, queued } = await shown(ask);
-  const refresh = () => {};
-  if (offered === undefined) return { parts: [], refresh };
+  if (offered === undefined) return [hint("E-mail and the test of a push need a newer version on all servers.")];
   /** @type {(type: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
   const test = (type, text, show) =>
     form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => "It is on its way."));
-  const push = [element("h3", {}, "Notifications"), test("PUSH", "A push goes to each device whose bell is on.")];
-  if (!offered && !own) return { parts: push, refresh };
+  const push = [element("h3", {}, "Push"), test("PUSH", "A push goes to each device on which notifications are on.")];
+  if (!offered && !own) return push;
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
   let collects = false;
   const address = form({ name: "address", verb: "Save" }, [labelled("Your e-mail address", field)], async () => {
@@ -84,7 +83,7 @@ export async function mailPart(ask) {
   });
   state.role = "status";
   show({ own, queued });
-  return { parts: [...push, address, state, collect, mail], refresh: () => void ask("MAIL", { kind: "show" }).then(show, refresh) };
+  return [address, state, collect, mail, ...push];
 }
 
 /** A line that says if the mailed invitation of the account `name` is queued or was refused. `refresh` asks anew. @param {Ask} ask @param {string} name */

@@ -1,9 +1,11 @@
-// The forms for the user's photo and status, and the dialog for the times without notifications.
+// The dialogs for the user's photo, name and status, and for the times without notifications.
 
 import { Sheet, button, choice, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { home, minuteOf } from "../model/home.js";
+import { people } from "../model/people.js";
+import { displayNameIn } from "./account.js";
 import { squareOf } from "../files/pictures.js";
 import { ask, chat } from "../model/state.js";
 import { withEmoji } from "../text/emoji.js";
@@ -35,11 +37,24 @@ function photoForm() {
   return made;
 }
 
-export function profileForms() {
-  if (!home.isKept) return [];
+/** @param {string} me */
+function profileForm(me) {
+  const display = element("input", { name: "display", dir: "auto", autocomplete: "off", value: people.accounts.get(me)?.display_name ?? "", placeholder: me });
   const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: home.card.status ?? "", placeholder: "What are you doing?" });
-  const save = async () => ask("PROFILE", { status: await withEmoji(status.value) }).then(() => (status.value.trim() ? "The status is saved." : "The status is removed."));
-  return [form({ name: "status", verb: "Save" }, [labelled("Status", status)], save), photoForm()];
+  let savedName = display.value;
+  const fields = [labelled(`Display name of @${me}`, display), home.isKept ? labelled("Status", status) : ""];
+  return form({ name: "profile", verb: "Save", className: "primary" }, fields, async () => {
+    const name = displayNameIn(display);
+    if (name !== savedName) await ask("PERSON", { user: me, display_name: name });
+    savedName = name;
+    if (home.isKept) await ask("PROFILE", { status: await withEmoji(status.value) });
+    return "Your profile is saved.";
+  });
+}
+
+export function showProfile() {
+  const me = chat.session?.name;
+  new Sheet("Your profile").show("Your profile", () => people.learn([me]).then(() => [home.isKept ? photoForm() : "", profileForm(me)]));
 }
 
 function pauseForm() {

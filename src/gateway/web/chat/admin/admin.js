@@ -17,15 +17,14 @@ import { isName } from "../text/text.js";
 
 /**
  * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
- * @typedef {{title: string, note: string, open: () => void}} Row
+ * @typedef {{title: string, note: string, open: () => void, person: string}} Row
  */
 
 // The user finds the other rows by typing.
 const ROWS_MAX = 100;
 
-/** @param {{me: string}} page */
-export function showAdministration({ me }) {
-  new Administration(me).showPeople();
+export function showAdministration() {
+  new Administration(chat.session.name).showPeople();
 }
 
 export class Administration {
@@ -80,14 +79,14 @@ export class Administration {
   #rowOf(person) {
     const title = person.display_name ?? person.name;
     const open = () => this.sheet.show(title, async () => personView(this, { ...person, ...(await this.account(person.name)) }), () => this.showPeople());
-    return { title, note: [`@${person.name}`, person.restricted ? "restricted guest" : person.role, person.state].filter(Boolean).join(" · "), open };
+    return { title, note: [`@${person.name}`, person.restricted ? "restricted guest" : person.role, person.state].filter(Boolean).join(" · "), open, person: person.name };
   }
 
   // The matches of a search may be far apart. Only the first ones get their state then.
   async #pageOfPeople(query, after) {
     const { people = [], next } = await this.ask("ROSTER", { query: query.trim().replace(/^@/, ""), after });
     const states = new Map((people[0] ? await this.accountsFrom(people[0].name) : []).map((one) => [one.name, stateOf(one)]));
-    return { rows: people.map((one) => rowOf(this.#rowOf({ ...one, state: one.disabled ? "disabled" : states.get(one.name) }))), next };
+    return { rows: people.map((one) => rowOf(this.#rowOf({ ...one, state: one.disabled ? "disabled" : one.bot ? "bot" : states.get(one.name) }))), next };
   }
 
   showPeople() {

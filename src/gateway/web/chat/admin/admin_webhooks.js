@@ -2,7 +2,7 @@
 
 import { chatUrl } from "../model/chat_url.js";
 import { confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
-import { labelOf } from "../model/directory.js";
+import { isArchived, labelOf } from "../model/directory.js";
 import { element } from "../widgets/dom.js";
 import { newWebhook } from "../session/errands.js";
 import { resolve } from "../model/names.js";
@@ -14,11 +14,17 @@ const all = (admin) => admin.all("webhooks", "ACCOUNT", { kind: "list" });
 
 /** @param {Administration} admin */
 export async function webhooksView(admin) {
-  const [webhooks, rooms] = await Promise.all([all(admin), admin.rooms()]);
+  const [webhooks, rooms, accounts] = await Promise.all([all(admin), admin.rooms(), admin.all("accounts", "ACCOUNT", { kind: "list" })]);
   webhooks.sort((a, b) => a.name.localeCompare(b.name) || a.room.localeCompare(b.room));
-  const list = element("ul", { className: "rows invited" }, ...webhooks.map((webhook) => element("li", {}, revokeForm(admin, webhook))));
+  const disabled = new Set(accounts.filter((account) => account.disabled).map(({ name }) => name));
+  const faultOf = ({ name, room }) => (disabled.has(name) ? "Its account is disabled." : isArchived(rooms.get(room)) ? "Its room is archived." : "");
+  const part = (title, listed) => {
+    const rows = listed.map((webhook) => element("li", {}, revokeForm(admin, webhook, faultOf(webhook))));
+    return rows.length > 0 ? [element("h3", {}, title), element("ul", { className: "rows invited" }, ...rows)] : [];
+  };
+  const parts = [...part("Cannot post", webhooks.filter(faultOf)), ...part("In use", webhooks.filter((webhook) => !faultOf(webhook)))];
   const about = hint("A tool that posts to Slack can post here with the address of a webhook. The address allows nothing else.");
-  return [about, addForm(admin, rooms), element("h3", {}, "In use"), webhooks.length > 0 ? list : hint("There is no webhook yet.")];
+  return [about, addForm(admin, rooms), ...(parts.length > 0 ? parts : [hint("There is no webhook yet.")])];
 }
 
 function addForm(admin, rooms) {
@@ -48,8 +54,8 @@ function addForm(admin, rooms) {
   });
 }
 
-function revokeForm(admin, { name, room, id }) {
-  const about = element("p", {}, element("bdi", {}, `@${name} in #${labelOf(room)}`), element("small", {}, id.slice(0, 8)));
+function revokeForm(admin, { name, room, id }, fault) {
+  const about = element("p", {}, element("bdi", {}, `@${name} in #${labelOf(room)}`), element("small", {}, id.slice(0, 8)), fault && element("small", { className: "error" }, fault));
   const made = form({ name: "revoke", verb: "Revoke" }, [about], async () => {
     if (!(await confirmed(`Revoke this webhook of @${name}? Its address stops working. Its messages stay.`, "Revoke"))) return undefined;
     await admin.ask("ACCOUNT", { kind: "revoke", name, token: id });

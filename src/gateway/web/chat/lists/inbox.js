@@ -1,16 +1,16 @@
 // The mentions, replies, invitations and reminders of an account: their list, and the news of each new one.
 
-import { quoted } from "../messages/quoted.js";
 import { nameOf } from "../model/people.js";
 import { Refresher } from "../model/refresher.js";
 import { changed, chat } from "../model/state.js";
 import { notify, readOut } from "../shell/attention.js";
-import { follow, isLooking, openList, threadPanel, titleOf } from "../shell/navigation.js";
+import { follow, isLooking, threadPanel, titleOf } from "../shell/navigation.js";
 import { say } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
+import { answerable } from "./answerable.js";
+import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
-import { entry } from "./side_panel.js";
 
 const DID = { mention: "mentioned you in", reply: "replied in", invitation: "invited you to" };
 
@@ -33,35 +33,49 @@ const isSeen = ({ room_id: id, thread }) => (thread ? threadPanel.isLooking(thre
 const jumpTo = ({ room_id: id, message }) => follow({ id, seq: message?.seq });
 
 /** @param {Item} item */
-const build = (item) => entry({ label: sentenceOf(item), open: () => jumpTo(item), badge: !item.is_read && "new" }, item.message ? quoted(item.message) : shortTime(item.ms));
+function build(item) {
+  const head = { label: sentenceOf(item), badge: !item.is_read && "new" };
+  return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, shortTime(item.ms));
+}
+
+// Changes when the servers may have other items.
+let version = 0;
+
+/** @returns {import("./side_panel.js").List} */
+export const mentionsList = () => ({
+  name: "inbox",
+  title: "Inbox",
+  empty: "Mentions of you, replies in your threads, invitations and reminders appear here.",
+  state: () => [version, ...revisions.values()],
+  async load(pages) {
+    const { found, hasMore } = await firstPages("INBOX", pages);
+    return { rows: found.map((item) => ({ shows: item, build: () => build(item) })), hasMore };
+  },
+});
 
 export class Inbox {
-  /** The number of unread items, as a label. */
-  count = "";
+  /** The unread items of the first page. @type {Item[]} */
+  unread = [];
   refresher = new Refresher(() => this.#load());
-  #version = 0;
+  #hasMore = false;
   /** The index of the newest item that the user was told of. Undefined before the first answer. @type {number | undefined} */
   #told;
 
-  show() {
-    openList({
-      name: "inbox",
-      title: "Inbox",
-      empty: "Mentions of you, replies in your threads, invitations and reminders appear here.",
-      state: () => [this.#version, ...revisions.values()],
-      async load(pages) {
-        const { found, hasMore } = await firstPages("INBOX", pages);
-        return { rows: found.map((item) => ({ shows: item, build: () => build(item) })), hasMore };
-      },
-    });
+  /** The badge counts private messages, too. A reminder has only the badge of its conversation. */
+  get badge() {
+    const talks = [...chat.rooms.values()].filter((room) => room.isConversation);
+    const items = this.unread.filter((item) => !talks.some(({ id }) => id === item.room_id));
+    const count = talks.reduce((sum, room) => sum + (room.isNotes ? 0 : Math.max(room.mentions, room.unreadReplies)), items.length);
+    return count === 0 ? "" : `${count}${this.#hasMore ? "+" : ""}`;
   }
 
   async #load() {
     const page = chat.session?.hasAccount && (await firstPages("INBOX", 1).catch(() => undefined));
     if (!page) return;
     const unread = page.found.filter((item) => !item.is_read);
-    this.count = unread.length === 0 ? "" : `${unread.length}${page.hasMore && unread.length === page.found.length ? "+" : ""}`;
-    this.#version += 1;
+    this.unread = unread;
+    this.#hasMore = page.hasMore && unread.length === page.found.length;
+    version += 1;
     for (const item of unread) if (item.reason === "invitation") chat.roster?.enter(item.room_id).invited(item.ms);
     this.#tell(page.found);
     changed();
@@ -75,7 +89,7 @@ export class Inbox {
     for (const item of news.reverse()) {
       const sentence = sentenceOf(item);
       if (item.reason === "invitation") say(`${sentence}.`);
-      if (isReminder(item)) say("A reminder is in your inbox.");
+      if (isReminder(item)) say("A reminder is due. It is in “Reminders and notes”.");
       // Such a room has told of the message itself, unless it is the user's own.
       const isTold = item.message && !item.thread && !isReminder(item) && chat.rooms.get(item.room_id)?.notify === "all";
       if (told === undefined || isTold) continue;

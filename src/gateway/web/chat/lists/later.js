@@ -1,39 +1,56 @@
-// The list of the user's reminders, and of the messages that wait for their time.
+// The list of what the user has put aside: first reminders and messages that wait for their time, and then saved messages.
 
-import { tried } from "../messages/marking.js";
-import { editTimer, timers } from "../messages/timers.js";
+import { linkIn } from "../messages/jump.js";
+import { mark, tried } from "../messages/marking.js";
+import { drafted, quoted } from "../messages/quoted.js";
+import { editTimer, remindOf, timers } from "../messages/timers.js";
 import { learnTitles } from "../model/directory.js";
+import { home } from "../model/home.js";
 import { ask, chat } from "../model/state.js";
-import { openList, titleOf } from "../shell/navigation.js";
-import { formatted, isolated } from "../text/text.js";
+import { follow, titleOf } from "../shell/navigation.js";
+import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
 import { confirmed } from "../widgets/dialog.js";
-import { element } from "../widgets/dom.js";
-import { entry } from "./side_panel.js";
+import { entry } from "./entry.js";
+import { firstPages, revisions } from "./loading.js";
 
-/** @typedef {import("../messages/timers.js").Timer & {at: number}} Timer */
+/** @typedef {import("../messages/timers.js").Timer & {at: number}} Timer @typedef {import("../messages/quoted.js").Chat} Chat */
+
+/** @param {Timer} timer @returns {number | undefined} the index of the message of which it reminds */
+const subjectOf = ({ text, room_id: room }) => (room ? undefined : (linkIn(/#[^#\s]*$/.exec(text)?.[0] ?? "") || undefined)?.seq);
 
 /** @param {Timer} timer */
-function build(timer) {
+function timerEntry(timer) {
   const { id, at, text, room_id: room } = timer;
   const label = `${shortTime(at)} · ${room ? `To ${isolated(titleOf(room))}` : "Reminder"}`;
   const cancel = async () => (!room || (await confirmed("Delete this message before it is sent?", "Delete"))) && tried(ask("TIMER", { kind: "cancel", id }));
-  const body = element("div", { className: "body", dir: "auto" }, ...formatted(text, chat.session?.name));
-  return entry({ label, open: () => editTimer(timer), action: ["Delete", cancel] }, body);
+  const open = () => editTimer(timer);
+  return entry({ label, open, actions: [["edit", "Change", open], ["delete", "Delete", cancel]] }, drafted(text));
 }
 
-export function showLater() {
-  openList({
-    name: "later",
-    title: "Later",
-    empty: "Your reminders wait here, and the messages that you send later with the clock beside “Send”.",
-    action: ["New reminder", () => editTimer({ text: "" })],
-    state: () => timers.version,
-    async load() {
-      /** @type {Timer[]} */
-      const found = (await ask("TIMER", { kind: "list" })).timers ?? [];
-      await learnTitles(found.flatMap((timer) => timer.room_id ?? []));
-      return { rows: found.map((timer) => ({ shows: timer, build: () => build(timer) })) };
-    },
-  });
+/** @param {Chat} said */
+function savedEntry(said) {
+  const { room_id: id, seq, sender_id: sender } = said;
+  /** @type {import("./entry.js").Action[]} */
+  const actions = [["later", "Remind me of this", () => remindOf(id, { sender, seq })], ["tick", "Done: remove from this list", () => mark(id, "saved", seq, true)]];
+  return entry({ label: `Saved in ${isolated(titleOf(id))}`, open: () => follow({ id, seq }), actions }, quoted(said));
 }
+
+/** @returns {import("./side_panel.js").List} */
+export const laterList = () => ({
+  name: "later",
+  title: "Later",
+  empty: "Saved messages, reminders and the messages that you send later wait here. Only you see this list.",
+  action: ["New reminder", () => editTimer({ text: "" })],
+  state: () => [timers.version, home.version, chat.rooms.size, ...revisions.values()],
+  async load(pages) {
+    /** @type {[{timers?: Timer[]}, {found: Chat[], hasMore: boolean}]} */
+    const [{ timers: waiting = [] }, { found, hasMore }] = await Promise.all([ask("TIMER", { kind: "list" }), firstPages("MARKED", pages)]);
+    await learnTitles(waiting.flatMap((timer) => timer.room_id ?? []));
+    // A saved message that has a reminder is listed once, with the time.
+    const timed = new Set(waiting.map(subjectOf));
+    const saved = found.filter(({ seq }) => !timed.has(seq));
+    const rows = [...waiting.map((timer) => ({ shows: timer, build: () => timerEntry(timer) })), ...saved.map((said) => ({ shows: said, build: () => savedEntry(said) }))];
+    return { rows, hasMore };
+  },
+});

@@ -1,32 +1,34 @@
-// The panel beside the messages. It shows one list at a time, and keeps it current. An open thread lies over it.
+// Shows one list at a time, and keeps it current. The pins stand beside the room, and the other lists take its place.
 
 import { Refresher } from "../model/refresher.js";
 import { changed } from "../model/state.js";
-import { button } from "../widgets/dialog.js";
-import { $, element, place, walk, write } from "../widgets/dom.js";
+import { $, NARROW, place, walk, write } from "../widgets/dom.js";
 import { closeLayer, openLayer } from "../widgets/layers.js";
 
 /**
  * @typedef {{shows: unknown, build: () => HTMLElement}} Row It stays the same element while it `shows` the same values.
  * @typedef {{rows: Row[], hasMore?: boolean}} Rows
  * @typedef {object} List
- * @property {string} name
+ * @property {string} name the button `show-<name>` opens it
  * @property {string} title
  * @property {string} empty what it says without rows
  * @property {() => unknown} state changes when the list has to be loaded again
  * @property {(pages: number) => Promise<Rows>} load
  * @property {[text: string, use: () => unknown]} [action]
+ * @property {string} [hash] the address of a list that takes the place of the room
+ * @property {HTMLElement[]} [filters]
  */
 
-// As in lists.css: there is no room for both.
-const NARROW = matchMedia("(max-width: 62rem)");
 const RELOAD_MS = 200;
 
 /** @type {{list: List, pages: number, state: string, nodes: Map<string, HTMLElement>, refresher: Refresher} | undefined} */
 let shown;
 
-/** Whether the panel hides the room's messages. */
-export const listCovers = () => shown !== undefined && NARROW.matches;
+/** The list that has taken the place of the room, if any. */
+export const mainList = () => (shown?.list.hash ? shown.list : undefined);
+
+/** Whether the list hides the room's messages. */
+export const listCovers = () => shown !== undefined && (NARROW.matches || mainList() !== undefined);
 
 async function load() {
   const mine = shown;
@@ -47,14 +49,17 @@ async function load() {
 
 /** @param {List} list */
 export function showList(list) {
+  const wasOnFilter = $("side-filters").contains(document.activeElement);
   if (shown) hide();
-  openLayer({ node: $("side"), hide, covers: listCovers });
+  openLayer({ node: $("side"), hide, covers: listCovers, hash: list.hash });
   const mine = { list, pages: 1, state: JSON.stringify(list.state()), nodes: new Map(), refresher: new Refresher(load) };
   shown = mine;
   $("chat").dataset.list = list.name;
   $("side").hidden = false;
   $(`show-${list.name}`).ariaCurrent = "true";
   write("side-title", list.title);
+  $("side-filters").replaceChildren(...(list.filters ?? []));
+  $("side-filters").hidden = !list.filters;
   write("side-state", "Loading…");
   Object.assign($("side-action"), { hidden: !list.action, textContent: list.action?.[0], onclick: () => list.action?.[1]() });
   $("side-more").onclick = () => {
@@ -62,7 +67,7 @@ export function showList(list) {
     mine.refresher.now();
   };
   $("side").onkeydown = (event) => void (event.altKey || walk(event, [...$("side-list").querySelectorAll(".jump")]));
-  $("side-title").focus();
+  ((wasOnFilter && list.filters?.find((filter) => filter.ariaCurrent)) || $("side-title")).focus();
   mine.refresher.now();
 }
 
@@ -86,17 +91,4 @@ export function drawList() {
   const state = JSON.stringify(shown.list.state());
   if (state !== shown.state) shown.refresher.soon(RELOAD_MS);
   shown.state = state;
-}
-
-/**
- * The element of a row. A click on it calls `open`.
- * @param {{label: string, open: () => void, badge?: string | false, action?: [string, () => unknown] | false}} head @param {Node | string} body
- */
-export function entry({ label, open, badge, action }, body) {
-  const head = element("p", {}, button(label, open, "jump"), badge ? element("span", { className: "badge" }, badge) : "", action ? button(...action, "quiet") : "");
-  /** @param {MouseEvent} click */
-  const onclick = ({ target }) => {
-    if (target instanceof Element && target.isConnected && !target.closest("a, button, [data-person]") && getSelection()?.type !== "Range") open();
-  };
-  return element("li", { className: "entry", onclick }, head, body);
 }

@@ -1,13 +1,11 @@
 // The list of the threads that the user follows: those with unread replies first, and then by their last reply.
 
 import { mark } from "../messages/marking.js";
-import { quoted } from "../messages/quoted.js";
 import { home } from "../model/home.js";
 import { ask, chat } from "../model/state.js";
-import { follow, openList } from "../shell/navigation.js";
 import { isolated } from "../text/text.js";
+import { answerable } from "./answerable.js";
 import { remembering, revisions } from "./loading.js";
-import { entry } from "./side_panel.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../messages/quoted.js").Chat} Chat */
 
@@ -21,19 +19,19 @@ const stateOf = (room) => [room.id, home.version, revisions.get(room.id), ...roo
 /** @param {Room} room @param {Chat} root */
 function rowOf(room, root) {
   const { room_id: id, seq } = root;
-  const { replies = 0, last_reply_ms: last = root.timestamp } = room.detailsOf(seq) ?? {};
+  const { last_reply_ms: last = root.timestamp } = room.detailsOf(seq) ?? {};
   const unread = room.threads.get(seq) ?? 0;
-  const label = `${replies} ${replies === 1 ? "reply" : "replies"} in ${isolated(room.title)}`;
-  const open = () => follow({ id, seq, isThread: true });
-  const build = () => entry({ label, open, badge: unread > 0 && `${unread} new`, action: ["Unfollow", () => mark(id, "followed", seq, true)] }, quoted(root));
+  const label = `In ${isolated(room.title)}`;
+  const build = () => answerable(root, { label, badge: unread > 0 && `${unread} new`, actions: [["tick", "Unfollow", () => mark(id, "followed", seq, true)]] }, seq);
   return { shows: [root, label, unread], build, unread, last };
 }
 
-export function showThreads() {
+/** @returns {import("./side_panel.js").List} */
+export function threadsList() {
   const remembered = remembering();
-  openList({
-    name: "threads",
-    title: "Threads",
+  return {
+    name: "inbox",
+    title: "Inbox",
     empty: "The threads that you follow appear here. You follow one when you write or are mentioned in it.",
     state: () => joinedRooms().map(stateOf),
     async load(pages) {
@@ -45,5 +43,5 @@ export function showThreads() {
       const rows = parts.flat().sort((a, b) => Math.sign(b.unread) - Math.sign(a.unread) || b.last - a.last);
       return { rows: rows.slice(0, pages * PAGE), hasMore: rows.length > pages * PAGE };
     },
-  });
+  };
 }

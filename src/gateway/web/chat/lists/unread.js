@@ -1,13 +1,12 @@
 // The list of all unread messages, room by room, and the ways to be done with them. Looking at the list marks nothing as read.
 
-import { quoted } from "../messages/quoted.js";
 import { ask, changed, chat } from "../model/state.js";
-import { follow, open, openList } from "../shell/navigation.js";
+import { follow, open } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
 import { button } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
+import { answerable } from "./answerable.js";
 import { firstPages, remembering, revisions } from "./loading.js";
-import { entry } from "./side_panel.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../messages/quoted.js").Chat} Chat @typedef {import("./inbox.js").Item} Item */
 
@@ -61,20 +60,24 @@ async function markRead(rooms) {
   changed();
 }
 
+/** @param {Room} room @param {Chat} said @returns {number} the root of a reply that stands only in its thread; otherwise 0 */
+const rootOf = (room, said) => (room.shows(said) ? 0 : room.detailsOf(said.seq).thread);
+
 /** @param {Room} room @param {Chat[]} messages @returns {import("./side_panel.js").Row[]} */
 function rowsOf(room, messages) {
   const { id, title } = room;
   const heading = () => element("li", { className: "part-head" }, element("h2", {}, button(title, () => open(id), "jump")), button("Mark as read", () => markRead([room]), "quiet"));
   /** @param {Chat} said */
-  const build = (said) => entry({ label: room.shows(said) ? "Show" : "Show the thread", open: () => follow({ id, seq: said.seq }) }, quoted(said));
+  const build = (said) => (room.shows(said) ? answerable(said, { label: "Show" }) : answerable(said, { label: "In a thread" }, rootOf(room, said)));
   return [{ shows: [id, title], build: heading }, ...messages.map((said) => ({ shows: [said.seq, said.content], build: () => build(said) }))];
 }
 
-export function showUnread() {
+/** @returns {import("./side_panel.js").List} */
+export function unreadList() {
   const remembered = remembering();
-  openList({
-    name: "unread",
-    title: "Unread",
+  return {
+    name: "inbox",
+    title: "Inbox",
     empty: "You have read everything.",
     action: ["Mark all read", () => markRead([...chat.rooms.values()].filter((room) => room.unread > 0 || isInInbox(room)))],
     state: () => unreadRooms().map(stateOf),
@@ -88,11 +91,13 @@ export function showUnread() {
         /** @type {Chat[]} */
         const said = await remembered(room.id, [most, stateOf(room)], () => unreadIn(room, most)).catch(() => []);
         const told = items.flatMap((item) => (item.room_id === room.id && item.message) || []);
-        return [...new Map([...said, ...told].map((one) => [one.seq, one])).values()].sort((a, b) => a.seq - b.seq);
+        // The replies come first, thread by thread: they concern the user.
+        const rank = (/** @type {Chat} */ one) => rootOf(room, one) || Number.MAX_SAFE_INTEGER;
+        return [...new Map([...said, ...told].map((one) => [one.seq, one])).values()].sort((a, b) => rank(a) - rank(b) || a.seq - b.seq);
       }));
       return { rows: rooms.flatMap((room, at) => rowsOf(room, parts[at].slice(0, most))), hasMore: parts.some((part) => part.length > most) };
     },
-  });
+  };
 }
 
 /** Opens the next room of the sidebar that has news, at its thread if only that has. @param {boolean} isUpwards */

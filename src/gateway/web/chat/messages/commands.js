@@ -62,7 +62,7 @@ function doubted(words, { user, more }, needsSign) {
 }
 
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
-// {wish, user} for something that the page does, or {wrong} with a hint.
+// {wish, user, words} for something that the page does, or {wrong} with a hint.
 export function parse(line) {
   // A path such as /etc/hosts is no command.
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
@@ -92,13 +92,15 @@ export function parse(line) {
       return ofUser({ type: "MODE", content: { change: { member: user } } });
     case "invite":
       return ofUser({ wish: word, user });
+    case "call":
     case "help":
     case "mute":
     case "unmute":
       return { wish: word };
     case "remind":
+      return { wish: word, words: rest };
     case "later":
-      return { wrong: "The clock beside the message box sends a text later, and “Later” sets a reminder." };
+      return { wrong: "The clock beside the message box sends a text later." };
     default:
       return { wrong: `There is no /${word}. /help lists the commands. Begin with // to send this text.` };
   }

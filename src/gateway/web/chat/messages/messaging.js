@@ -6,7 +6,7 @@ import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
 import { actionOf, reply, rootOf, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
-import { copyLink } from "./jump.js";
+import { copyLink, linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
@@ -54,6 +54,8 @@ const hasWords = (text) => actionOf(text) === undefined || text.includes("\u0001
 const isWritable = () => people.isTeam && !chat.present.whyNoWriting;
 const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && chat.session.mayDelete(id);
 
+const removeMessage = (room, { id, seq }) => act(chat.session.change("DELETE", room, { target: id, index: seq }));
+
 function edit(composer, room, message, text = wordsOf(message.text)) {
   composer.edit(text, async (typed) => {
     if (typed === wordsOf(message.text ?? "")) return;
@@ -66,7 +68,7 @@ function edit(composer, room, message, text = wordsOf(message.text)) {
       if (isFree) edit(composer, room, message, typed);
       warn(`The message was not changed: ${reason}.${isFree ? "" : ` You wrote: ${typed}`}`);
     }
-  });
+  }, () => removeMessage(room, message));
 }
 
 /** @param {Composer} composer @param {Room} room or a thread @returns {boolean} whether the user has a message there */
@@ -77,11 +79,19 @@ export function editLast(composer, room) {
 }
 
 function react(room, { seq }, emoji, remove = false) {
+  // The inbox also has messages of rooms that the page has not joined.
+  if (chat.rooms.has(room) && !chat.session.isIn(room)) chat.reading.listen(chat.rooms.get(room));
   ask("REACT", { index: seq, emoji, remove }, room).catch(({ reason }) => warn(`The reaction was not changed: ${reason}.`));
 }
 
-async function pick(message, button) {
-  const { id } = chat.present;
+/** @param {string} id of a room @param {{seq: number}} message @param {string} emoji */
+export function toggleReaction(id, message, emoji) {
+  const { reactions = [] } = chat.rooms.get(id)?.detailsOf(message.seq) ?? {};
+  react(id, message, emoji, reactions.some((one) => one.emoji === emoji && one.by.includes(chat.session.name)));
+}
+
+/** @param {string} id of a room @param {{seq: number}} message @param {HTMLElement} button */
+export async function pickReaction(id, message, button) {
   button.classList.add("picking");
   try {
     const emoji = await (await import("../widgets/picker.js")).pickEmoji(button);
@@ -98,7 +108,7 @@ function marksOf({ sender, seq }) {
   return [
     isWritable() && ["pin", isPinned ? "Unpin" : "Pin for everybody", () => pin(room.id, seq, isPinned)],
     ["save", isSaved ? "Remove from saved" : "Save for later", () => mark(room.id, "saved", seq, isSaved)],
-    ["later", "Remind me of this", () => remindOf(room, { sender, seq })],
+    ["later", "Remind me of this", () => remindOf(room.id, { sender, seq })],
     room.shows({ seq }) && ["unread", "Mark as unread", () => markUnread(room, seq)],
   ].filter((item) => item && home.isKept);
 }
@@ -124,7 +134,6 @@ export function messageHooks(composer, openThread) {
     moved: changed,
     unsent: unsentIn,
     stateOf,
-    promise: () => (chat.session.design === "ring" ? "Safe: on the disks of two servers" : "Safe: on the disks of most servers"),
     retry: (id) => changeUnsent(() => retry(id)),
     uploadOf,
     drop: (id) => changeUnsent(() => chat.session.unsent.take(id)),
@@ -137,14 +146,12 @@ export function messageHooks(composer, openThread) {
       delete: message.isMine ? chat.session.mayDelete(message.id) : isModerator(chat.present),
     }),
     marks: marksOf,
-    pick,
-    react(message, emoji) {
-      const { id, me } = chat.present;
-      react(id, message, emoji, chat.present.detailsOf(message.seq)?.reactions?.some((one) => one.emoji === emoji && one.by.includes(me)));
-    },
+    pick: (message, button) => pickReaction(chat.present.id, message, button),
+    react: (message, emoji) => toggleReaction(chat.present.id, message, emoji),
     reply: openThread,
     edit: (message) => edit(composer, chat.present.id, message),
     copy: ({ seq }) => copyLink(chat.present.id, seq),
-    remove: ({ id, seq }) => act(chat.session.change("DELETE", chat.present.id, { target: id, index: seq })),
+    quote: async ({ seq }) => composer.quote(await linkTo(chat.present.id, seq)),
+    remove: (message) => removeMessage(chat.present.id, message),
   };
 }

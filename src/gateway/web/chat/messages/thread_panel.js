@@ -5,7 +5,7 @@ import { home } from "../model/home.js";
 import { hashOf } from "./jump.js";
 import { parse } from "./commands.js";
 import { Composer } from "./composer.js";
-import { $, hasAttention, write } from "../widgets/dom.js";
+import { $, NARROW, hasAttention, write } from "../widgets/dom.js";
 import { closeLayer, focusOn, isCovered, openLayer } from "../widgets/layers.js";
 import { editLast, messageHooks, send } from "./messaging.js";
 import { warn } from "../shell/notice.js";
@@ -13,9 +13,6 @@ import { Room } from "../model/rooms.js";
 import { ask, changed, chat } from "../model/state.js";
 import { Timeline } from "./timeline.js";
 import { tellTyping, whoTypes } from "./typing.js";
-
-// As in chat.css: there is no room for both.
-const NARROW = matchMedia("(max-width: 62rem)");
 
 class Thread extends Room {
   isThread = true;

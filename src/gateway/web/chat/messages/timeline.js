@@ -44,10 +44,10 @@ export class Timeline {
 
   // `hooks`: older() loads more history, and newer() more of an excerpt. copy(message) copies a link, and resolves to whether it could.
   // moved() is called when the end becomes visible or hidden. unsent(room) returns the
-  // unacknowledged messages. stateOf(message) is "sending", "safe" or "failed", and promise() explains "safe". retry(id) and
+  // unacknowledged messages. stateOf(message) is "sending", "safe" or "failed". retry(id) and
   // drop(id) handle refused messages, and uploadOf(note) gives the upload of a file that an unsent message waits for.
   // offers(message) says which tools it has. These call pick(message, button) for an
-  // emoji, react(message, emoji), which toggles, reply(message), edit(message) and remove(message). marks(message) has more items for its menu.
+  // emoji, react(message, emoji), which toggles, reply(message), edit(message), quote(message) and remove(message). marks(message) has more items for its menu.
   constructor(scroller, list, hooks) {
     Object.assign(this, { scroller, list, hooks, room: null });
     scroller.addEventListener("scroll", () => this.#onScroll(), { passive: true });

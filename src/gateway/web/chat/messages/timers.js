@@ -1,18 +1,18 @@
 // The dialog that sets or changes a reminder, or a message for later.
 
 import { nameOf } from "../model/people.js";
-import { ask } from "../model/state.js";
+import { ask, chat } from "../model/state.js";
 import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
 import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
-import { Sheet, choice, form, labelled } from "../widgets/dialog.js";
+import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { parse } from "./commands.js";
 import { linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string}} Timer A new one has no id, and a reminder has no room. */
+/** @typedef {{id?: string, at?: number, text: string, room_id?: string, isTyped?: boolean}} Timer A new one has no id, and a reminder has no room. A typed text is nowhere else. */
 
 const MINUTE_MS = 60_000;
 const MORNING_HOUR = 9;
@@ -56,10 +56,11 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text, room_id: room }, done) {
+export function editTimer({ id, at, text, room_id: room, isTyped }, done) {
   const title = room ? "Send later" : "Remind me";
   const sheet = new Sheet(title);
   const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: true, value: text, autofocus: text === "" });
+  if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
     if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
@@ -80,8 +81,9 @@ export function editTimer({ id, at, text, room_id: room }, done) {
 
 /**
  * The reminder has a link in place of the text, which must not outlast its deletion.
- * @param {import("../model/rooms.js").Room} room @param {{sender: string, seq: number}} message
+ * @param {string} id of its room @param {{sender: string, seq: number}} message
  */
-export async function remindOf(room, { sender, seq }) {
-  editTimer({ text: `The message from ${nameOf(sender)}${room.isConversation ? "" : ` in ${room.title}`}: ${await linkTo(room.id, seq)}` });
+export async function remindOf(id, { sender, seq }) {
+  const room = chat.rooms.get(id);
+  editTimer({ text: `The message from ${nameOf(sender)}${room && !room.isConversation ? ` in ${room.title}` : ""}: ${await linkTo(id, seq)}` });
 }

@@ -6,6 +6,7 @@ import { ringFor, stopRinging } from "../shell/ringing.js";
 import { notify, readOut } from "../shell/attention.js";
 import { topicOf, wordsOf } from "../messages/commands.js";
 import { explain } from "../messages/jump.js";
+import { noteDeletion } from "../messages/linked.js";
 import { changeUnsent } from "../messages/messaging.js";
 import { isLooking, jump, open, openAnother, search, threadPanel, timeline, titleOf } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
@@ -126,7 +127,6 @@ function onUpdated({ room, update }) {
   noteDetails(seq, content);
   // Without a position, it only accompanies an answer.
   if (update.position !== undefined) noteRevision(room);
-  search.noteFiles(seq, content?.files);
   if (typeof content?.text !== "string") return;
   for (const copy of copiesOf(room)) copy.edit(name, id, content.text);
   if (content.cause !== "edit") return;
@@ -195,6 +195,7 @@ export const roomHandlers = {
     for (const copy of copiesOf(room)) copy.remove(name, id);
     noteRevision(room);
     outdatedCopies.add(room);
+    noteDeletion(seq);
     stopRinging(seq);
     search.remove(seq);
     recount(RECOUNT_MS);

@@ -28,6 +28,8 @@ export class Members {
   #pages = 1;
   /** @type {{room?: Room, names: string[], next?: string}} */
   #loaded = { names: [] };
+  /** The members that the list shows while the user searches it. @type {{query: string, names: string[], next?: string} | undefined} */
+  #found;
   /** The text of AWAY, which is mostly empty, or false for a user who is offline. @type {Map<string, string | false>} */
   #presence = new Map();
   /** @type {Map<string, import("./home.js").Card>} */
@@ -71,19 +73,41 @@ export class Members {
       this.#asked = asked;
       this.refresher.now();
     }
-    const names = this.of(room);
-    const guests = [...members].filter((name) => !names.includes(name)).slice(0, GUESTS_MAX);
+    const found = this.#found;
+    const names = found?.names ?? this.of(room);
+    const guests = found ? [] : [...members].filter((name) => !names.includes(name)).slice(0, GUESTS_MAX);
     if (this.#watched !== undefined) this.#watch([...new Set([...this.#drawn, ...guests, ...names.toReversed()])].slice(0, WATCHED_MAX).sort());
     this.#drawn.clear();
     const absent = names.filter((name) => name !== room.me && typeof this.#presence.get(name) !== "string");
     const here = [...names.filter((name) => !absent.includes(name)), ...guests.filter((name) => this.#presence.get(name) !== false)];
     const reasons = new Map(here.map((name) => [name, this.#presence.get(name) || ""]));
-    const more = room === this.#loaded.room && this.#loaded.next ? Math.max(1, (room.listing?.members ?? 0) - names.length) : 0;
+    const more = room === this.#loaded.room && (found ?? this.#loaded).next ? Math.max(1, (room.listing?.members ?? 0) - names.length) : 0;
     const showMore = () => {
-      this.#pages += 1;
-      this.refresher.now();
+      if (found) this.search(found.query, found.next);
+      else {
+        this.#pages += 1;
+        this.refresher.now();
+      }
     };
-    return { here, absent, away: new Map([...reasons].filter(([, text]) => text)), count: here.length + absent.filter((name) => !people.accounts.get(name)?.disabled).length + more, more, showMore };
+    const count = found ? (room.listing?.members ?? 0) : here.length + absent.filter((name) => !people.accounts.get(name)?.disabled).length + more;
+    return { here, absent, away: new Map([...reasons].filter(([, text]) => text)), count, more, showMore };
+  }
+
+  /** Narrows the list to the members that match `query`. An empty one ends the search. @param {string} query @param {string} [after] continues it */
+  async search(query, after) {
+    const earlier = this.#found?.names ?? [];
+    const found = query ? { query, names: earlier } : undefined;
+    this.#found = found;
+    if (!found) return;
+    const page = await ask("ROSTER", { query, after }, chat.present?.id).catch(() => ({}));
+    Object.assign(found, { names: [...(after ? earlier : []), ...this.#learnPeople(page.people ?? [])], next: page.next });
+  }
+
+  /** @param {import("./people.js").Person[]} found @returns {string[]} their names */
+  #learnPeople(found) {
+    people.add(found);
+    for (const { name, online } of found) if (!this.#presence.has(name)) this.#presence.set(name, online ? "" : false);
+    return found.map(({ name }) => name);
   }
 
   /** A new connection reports nobody's presence. */
@@ -131,10 +155,7 @@ export class Members {
       act(session.put(questions.status(room.id)));
       return;
     }
-    const found = pages.flatMap((page) => page.people ?? []);
-    people.add(found);
-    for (const { name, online } of found) if (!this.#presence.has(name)) this.#presence.set(name, online ? "" : false);
-    this.#loaded = { room, names: found.map(({ name }) => name), next: after };
+    this.#loaded = { room, names: this.#learnPeople(pages.flatMap((page) => page.people ?? [])), next: after };
     room.members = new Set(pages[0].guests);
     room.moderators = new Set(pages[0].moderators);
     changed();

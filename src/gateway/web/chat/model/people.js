@@ -8,7 +8,7 @@ import { folded, isName } from "../text/text.js";
 // A request names at most this many users.
 const NAMES_MAX = 200;
 
-/** @typedef {{name: string, display_name?: string, role?: string, online?: boolean, disabled?: boolean, restricted?: boolean}} Person */
+/** @typedef {{name: string, display_name?: string, role?: string, online?: boolean, disabled?: boolean, restricted?: boolean, bot?: boolean}} Person */
 
 class People {
   /** Whether the servers have display names, and so edits, reactions and threads. */
@@ -177,8 +177,8 @@ export const nameOf = (name) => people.nameOf(name);
 
 /** What somebody who writes to the user `name` should know, if anything. @param {string} name */
 export function markOf(name) {
-  const { disabled, restricted } = people.accounts.get(name) ?? {};
-  return disabled ? "disabled account" : restricted ? "restricted guest" : "";
+  const { disabled, restricted, bot } = people.accounts.get(name) ?? {};
+  return disabled ? "disabled account" : restricted ? "restricted guest" : bot ? "bot" : "";
 }
 
 /** @param {Person} person @returns {string} the user name, an unusual role, and presence */

@@ -1,4 +1,4 @@
-// Informs users who do not look at the page: through a screen reader, notifications, and the title of the tab.
+// Informs users who do not look at the page: through a screen reader, notifications, a sound, the title of the tab and the badge of the app.
 
 import { warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
@@ -11,6 +11,7 @@ import { registration } from "./offline.js";
 // If more messages arrive at once, only their number is read out.
 const READ_OUT_MAX = 3;
 const TOLD_MS = 1000;
+const CHIME_MS = 2000;
 
 let waiting = [];
 
@@ -50,8 +51,6 @@ function canPageNotify() {
 export async function offerNotifications(button, switched) {
   const show = () => {
     button.ariaPressed = String(isNotifying());
-    button.lastChild.textContent = isNotifying() ? "Notifications on" : "Notifications off";
-    button.title = isNotifying() ? "Notifications are on" : "Notify me when somebody mentions me";
   };
   button.onclick = async () => {
     keepForAll({ notify: !isNotifying() && (await Notification.requestPermission()) === "granted" });
@@ -63,9 +62,38 @@ export async function offerNotifications(button, switched) {
   button.hidden = !(isPossible() && ((await registration) || canPageNotify()));
 }
 
+export function offerSound(button) {
+  button.ariaPressed = String(ofAll().sound === true);
+  button.onclick = () => {
+    keepForAll({ sound: !ofAll().sound });
+    button.ariaPressed = String(ofAll().sound);
+    if (ofAll().sound) chime();
+  };
+}
+
+let isChiming = false;
+
+// Two soft tones, at most once in CHIME_MS. A browser keeps a page silent until the user has touched it.
+function chime() {
+  if (isChiming) return;
+  isChiming = true;
+  const audio = new AudioContext();
+  const [tone, volume] = [new OscillatorNode(audio, { frequency: 784 }), new GainNode(audio, { gain: 0 })];
+  tone.frequency.setValueAtTime(1047, 0.12);
+  volume.gain.setTargetAtTime(0.12, 0, 0.01).setTargetAtTime(0, 0.2, 0.08);
+  tone.connect(volume).connect(audio.destination);
+  tone.start();
+  setTimeout(() => {
+    audio.close();
+    isChiming = false;
+  }, CHIME_MS);
+}
+
 // A click on the notification calls `open(room)`, or leads to the message at `seq`.
 export async function notify(title, text, room, open, seq) {
-  if (!isNotifying() || isQuiet(home.card)) return;
+  if (isQuiet(home.card)) return;
+  if (ofAll().sound) chime();
+  if (!isNotifying()) return;
   // It replaces the last one of its room, which is silent without `renotify`.
   const options = { body: withoutStyles(wordsOf(text)).slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;
@@ -80,9 +108,14 @@ export async function notify(title, text, room, open, seq) {
   }
 }
 
+let badge;
+
 export function showTitle(room, rooms = []) {
   const mentions = rooms.reduce((total, one) => total + one.mentions, 0);
   const hasNews = rooms.some((one) => one.hasNews);
   const mark = mentions > 0 ? `(${mentions}) ` : hasNews ? "• " : "";
   document.title = room ? `${mark}${room} · ${teamName()}` : teamName();
+  // Only an installed app has a badge. The number 0 removes it.
+  if (mentions !== badge) navigator.setAppBadge?.(mentions).catch(() => {});
+  badge = mentions;
 }

@@ -1,36 +1,45 @@
 // The card of a person or of a named group. A click on any element with `data-person` opens it.
 
-import { home, statusOf } from "../model/home.js";
+import { cardOf, home, statusOf } from "../model/home.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { counted, isolated } from "../text/text.js";
 import { hint, menuButtons, openMenu } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { dress } from "../widgets/faces.js";
+import { faceOf } from "../widgets/faces.js";
 import { talkTo } from "./navigation.js";
 
 /** @type {(() => void) | undefined} */
 let draw;
 
-/** Call it for each frame: presence, photo and status arrive later. */
+/** Call it for each frame: presence and status arrive later. */
 export const drawCard = () => draw?.();
 
-/** @param {string} name @returns {string[]} the three lines of the card */
+/** The servers know a time zone only from the quiet hours. @param {string} name */
+function localTimeOf(name) {
+  const timeZone = cardOf(name).quiet_hours?.zone;
+  try {
+    return timeZone ? `${new Date().toLocaleTimeString([], { timeZone, timeStyle: "short" })} local time` : "";
+  } catch {
+    return ""; // This browser does not know the zone.
+  }
+}
+
+/** @param {string} name @returns {string[]} the lines of the card */
 function linesOf(name) {
   const members = home.groups.get(name);
   if (members) return [`@${name}`, counted(members.length, "member"), members.map((one) => isolated(nameOf(one))).join(", ")];
   const groups = [...home.groups].filter(([, users]) => users.includes(name)).map(([group]) => `@${group}`);
   const notes = notesOf({ ...people.accounts.get(name), name, online: chat.members?.isOnline(name) });
-  return [nameOf(name), groups.length > 0 ? `${notes} · in ${groups.join(", ")}` : notes, statusOf(name)];
+  return [nameOf(name), groups.length > 0 ? `${notes} · in ${groups.join(", ")}` : notes, statusOf(name), localTimeOf(name)];
 }
 
 /** @param {string} name @param {Element} anchor */
 export function showCard(name, anchor) {
   const isGroup = home.groups.has(name);
-  const face = element("i", { className: "face", hidden: isGroup });
-  const lines = [element("h2", { dir: "auto" }), hint(""), element("p", { dir: "auto" })];
+  const face = isGroup ? "" : faceOf(name);
+  const lines = [element("h2", { dir: "auto" }), hint(""), element("p", { dir: "auto" }), hint("")];
   const fill = () => {
-    if (!isGroup) dress(face, name);
     for (const [at, text] of linesOf(name).entries()) if (lines[at].textContent !== text) lines[at].textContent = text;
   };
   fill();

@@ -3,8 +3,9 @@
 import { askDirectory, isArchived, labelOf, sizeOf } from "../model/directory.js";
 import { showDialog } from "../widgets/dialog.js";
 import { $, element, place, walk } from "../widgets/dom.js";
-import { nameOf, people } from "../model/people.js";
-import { conversation } from "../session/session_state.js";
+import { faceOf } from "../widgets/faces.js";
+import { markOf, nameOf, people } from "../model/people.js";
+import { conversation, partner } from "../session/session_state.js";
 import { chat } from "../model/state.js";
 import { counted, folded, isName } from "../text/text.js";
 
@@ -37,11 +38,13 @@ export class Finder {
   #searching;
   #isMaking = false;
 
-  // `hooks`: open(room) enters a room, and makePrivate(title) begins a private one. ask(after) requests the rooms of a server without a directory.
+  // `hooks`: open(room) enters a room, and makePrivate(title) begins a private one. choosePeople() begins a group.
+  // ask(after) requests the rooms of a server without a directory.
   constructor(hooks) {
     Object.assign(this, { dialog: $("finder"), field: $("finder-field"), list: $("finder-list"), hooks });
     this.field.oninput = () => this.#search();
     $("finder-more").onclick = () => this.#search(this.#most + PAGE, this.#next);
+    $("finder-several").onclick = () => this.#leave("choosePeople");
     $("finder-form").onsubmit = async (event) => {
       event.preventDefault();
       // Enter must not make a room that the servers are about to find.
@@ -102,7 +105,7 @@ export class Finder {
     const [words, me] = [this.#words, chat.session.name];
     const all = new Map(this.#rooms);
     for (const { name } of chat.session.design === "ring" ? [] : people.find(words)) {
-      all.set(conversation(me, name), { title: `@${nameOf(name)}`, names: [name, nameOf(name)], note: name === me ? "reminders and notes" : `@${name}` });
+      all.set(conversation(me, name), { title: `@${nameOf(name)}`, names: [name, nameOf(name)], note: name === me ? "reminders and notes" : [`@${name}`, markOf(name)].filter(Boolean).join(" · ") });
     }
     const found = [...all].map(([id, item]) => ({ id, ...item, rank: rankOf(item, words) })).filter(({ rank }) => rank >= 0);
     // Among equal matches: rooms, archived rooms, people, groups.
@@ -117,6 +120,7 @@ export class Finder {
       const secret = { title: `Make #${title} private`, note: "for those you invite, and admins" };
       if (chat.roster.isKept && chat.role !== "guest") choices.push(this.#choice(secret, () => this.#leave("makePrivate", title)));
     }
+    $("finder-several").hidden = !chat.roster.isKept || words !== "";
     $("finder-note").hidden = choices.length > 0;
     $("finder-note").textContent = people.isRestricted ? "Nothing was found." : "A name has letters, digits, - and _, and begins with a letter.";
     $("finder-more").hidden = !this.#next && found.length <= this.#most;
@@ -145,7 +149,8 @@ export class Finder {
   #choice({ id, title, note, description = "" }, use) {
     const key = id ?? note;
     if (!this.#nodes.has(key)) {
-      this.#nodes.set(key, element("li", {}, element("button", { type: "button" }, element("b"), " ", element("small"), element("bdi"))));
+      const person = id && partner(id, chat.session.name);
+      this.#nodes.set(key, element("li", {}, element("button", { type: "button" }, element("b"), " ", element("small"), element("bdi"), person ? faceOf(person) : "")));
     }
     const button = this.#nodes.get(key).firstChild;
     for (const [at, text] of [title, note, description].entries()) button.children[at].textContent = text;

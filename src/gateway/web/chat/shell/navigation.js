@@ -1,11 +1,11 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
-import { closeList, listCovers, showList } from "../lists/side_panel.js";
+import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
 import { parse } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
-import { $, hasAttention } from "../widgets/dom.js";
+import { $, NARROW, hasAttention } from "../widgets/dom.js";
 import { confirmed, showDialog } from "../widgets/dialog.js";
 import { closeLayer, focusOn, isCovered, openLayer, setAddress } from "../widgets/layers.js";
 import { completeLink, Jump, explain, hashOf } from "../messages/jump.js";
@@ -21,6 +21,7 @@ import { act, ask, changed, chat, isModerator } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { ThreadPanel } from "../messages/thread_panel.js";
 import { Timeline } from "../messages/timeline.js";
+import { editTimer } from "../messages/timers.js";
 import { tellTyping } from "../messages/typing.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room */
@@ -78,11 +79,14 @@ export function openDrawer(name) {
   document.body.dataset.panel = name;
 }
 
+// In another layout, a drawer may be a column.
+for (const width of [NARROW, matchMedia("(max-width: 44rem)")]) width.addEventListener("change", closeDrawer);
+
 export function closeDrawer() {
   for (const id of ["rooms-panel", "members-panel"]) closeLayer($(id));
 }
 
-/** Gives the side panel to `list`. @param {import("../lists/side_panel.js").List} list */
+/** @param {import("../lists/side_panel.js").List} list */
 export function openList(list) {
   closeDrawer();
   threadPanel.close();
@@ -95,24 +99,34 @@ export function openList(list) {
  * @param {string} id @param {number} [seq] @param {boolean} [isChosen] false if the page has picked the room
  */
 export function open(id, seq, isChosen = true) {
+  const isNewPlace = isChosen && (chat.present?.id !== id || mainList() !== undefined);
+  closeDrawer();
+  threadPanel.close();
+  if (listCovers() || chat.present?.id !== id) closeList();
+  if (search.covers) search.close();
+  makePresent(id, seq, isChosen);
+  // A link to a message has to outlast a login that fails.
+  if (!$("chat").hidden) setAddress(hashOf(id, seq), isNewPlace);
+  if (isChosen) focusOn($("talk"));
+}
+
+/** The thread's room opens behind the list, where nothing counts as read. @param {string} id @param {number} root @param {number} [seq] the reply to show */
+export function openThreadBesideList(id, root, seq) {
+  makePresent(id, undefined, true);
+  setAddress(hashOf(id));
+  threadPanel.open(chat.present, root, seq);
+}
+
+function makePresent(id, seq, isChosen) {
   const { roster, rooms, session } = chat;
   const room = roster.enter(id);
-  const isNewPlace = isChosen && chat.present !== room;
   if (chat.present?.unread === 0) chat.present.newFrom = null;
   if (chat.present && chat.present !== room) roster.turnFrom(chat.present);
-  if (chat.present !== room && $("chat").dataset.list === "pins") closeList();
   chat.present = room;
   if (isChosen) room.staysUnread = false;
   roster.open(room, isChosen);
   keepForUser(session.name, { rooms: [...rooms.values()].filter((one) => !one.listing || !one.isConversation).map((one) => one.id), last: id });
-  // A link to a message has to outlast a login that fails.
-  if (!$("chat").hidden) setAddress(hashOf(id, seq), isNewPlace);
-  closeDrawer();
-  threadPanel.close();
-  if (listCovers()) closeList();
-  if (search.covers) search.close();
   showComposer();
-  if (isChosen) focusOn($("talk"));
   jump.end();
   if (seq) jump.to(room, seq);
   else timeline.show(room.copy ?? room);
@@ -216,10 +230,13 @@ export async function uninvite(user) {
   chat.roster.refresher.soon();
 }
 
-function grant(wish, user) {
+function grant(wish, user, words) {
   const { present, roster } = chat;
   if (wish === "help") showDialog($("help"));
   else if (!roster.isKept) warn(`/${wish} needs an account, on servers that keep its rooms.`);
+  else if (wish === "remind") editTimer({ text: words, isTyped: true });
+  else if (wish === "call" && $("start-call").hidden) warn("No call can be started here. An admin names the meeting service under “Administration”.");
+  else if (wish === "call") $("start-call").click();
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => warn(`Not invited: ${reason}.`));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
@@ -243,9 +260,9 @@ function obey(line, uploads) {
     lookUp(name);
     return false;
   }
-  const { text, to, type, content, wish, user, wrong } = parse(line);
+  const { text, to, type, content, wish, user, words, wrong } = parse(line);
   if (wrong) warn(wrong);
-  if (wish) grant(wish, user);
+  if (wish) grant(wish, user, words);
   if (type) act(chat.session.change(type, ["AWAY", "RENAME"].includes(type) ? undefined : chat.present.id, content));
   if (to) talkTo(to);
   if (!text) return !wrong;

@@ -1,42 +1,48 @@
-// The lists beside the messages: the user's rooms, and the members of the open one.
+// The user's rooms in the sidebar.
 
 import { changed, chat } from "../model/state.js";
-import { ofUser, pairs } from "../model/memory.js";
-import { statusOf } from "../model/home.js";
+import { keepForUser, ofUser, pairs } from "../model/memory.js";
 import { dress } from "../widgets/faces.js";
 import { $, element, icon, place } from "../widgets/dom.js";
-import { markOf, nameOf, people } from "../model/people.js";
-import { counted, isolated } from "../text/text.js";
+import { counted } from "../text/text.js";
 
 const links = new Map();
 let shownRoom = null;
-let shownMembers = "";
 
 // The classes that give the name of a room its sign.
 export const kindOf = (room) => (room.isGroup ? "private group" : room.isNotes ? "private own" : room.isPrivate ? "private" : room.isLocked ? "locked" : "");
 
-// Its "+" does what the button `id` does. A click on its title folds away the rooms without news.
-function heading(title, label, id) {
-  const add = id ? element("button", { type: "button", title: label, aria: { label }, onclick: () => $(id).click() }, icon("plus")) : "";
-  const fold = element("button", { type: "button", aria: { expanded: true } }, title, icon("down"));
+// The titles of the headings under which the rooms without news are folded away.
+const foldedOf = (name) => ofUser(name).folded ?? [];
+
+// `add` is the button "+", which main.js connects.
+function heading(title, add) {
+  const fold = element("button", { type: "button" }, title, icon("down"));
   fold.onclick = () => {
-    fold.ariaExpanded = String(fold.ariaExpanded === "false");
+    const { name } = chat.session;
+    const others = foldedOf(name).filter((one) => one !== title);
+    keepForUser(name, { folded: fold.ariaExpanded === "true" ? [...others, title] : others });
     changed();
   };
-  return element("li", { className: "section" }, element("h3", {}, fold), add);
+  return element("li", { className: "section" }, element("h3", {}, fold), add ?? "");
 }
 
-const HEADINGS = [heading("Favourites"), heading("Rooms", "Join or make a room", "find"), heading("Conversations", "Write to somebody", "show-people")];
+const plus = (id, label) => element("button", { type: "button", id, title: label, aria: { label } }, icon("plus"));
 
-export function clearPanels() {
+export const addRoom = plus("add-room", "Join or make a room");
+export const addConversation = plus("show-people", "Write to one or several people");
+const HEADINGS = [heading("Favourites"), heading("Rooms", addRoom), heading("Conversations", addConversation)];
+
+export function clearRooms() {
   links.clear();
   shownRoom = null;
-  shownMembers = "";
-  for (const id of ["rooms", "here", "away"]) $(id).replaceChildren();
+  $("rooms").replaceChildren();
 }
 
 export function showRooms(rooms, present) {
   const parts = HEADINGS.map((one) => [one]);
+  const folded = foldedOf(present.me);
+  for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.textContent));
   // That of a thread is under room/root.
   const drafts = new Set([...pairs(ofUser(present.me).drafts).keys()].map((key) => key.split("/")[0]));
   for (const room of rooms) {
@@ -88,42 +94,4 @@ function showRoom(link, room, isPresent, hasDraft) {
   link.firstChild.textContent = label;
   link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : room.waitsFor ? "waits" : ""));
   link.ariaLabel = link.title = says;
-}
-
-// `shown` is from members.js. `remove(name)`, if there is one, takes an invitation back.
-export function showMembers(room, shown, remove) {
-  listMembers(room, shown, remove);
-  for (const face of $("members-panel").querySelectorAll(".face")) dress(face, face.parentNode.dataset.name);
-}
-
-function listMembers({ moderators, me, isLocked }, shown, remove) {
-  const { here, absent, away, count, more, showMore } = shown;
-  const restricted = [...here, ...absent].filter((name) => people.accounts.get(name)?.restricted);
-  const state = [me, people.version, !remove, isLocked, here, more, absent, "", ...moderators, "", restricted, ...away, [...here, ...absent].map(statusOf)].join();
-  $("more-members").onclick = showMore;
-  if (state === shownMembers) return;
-  shownMembers = state;
-  const item = (name, isHere) => {
-    const role = markOf(name) || (moderators.has(name) && "moderator");
-    const notes = [name === me && "you", role, statusOf(name) && isolated(statusOf(name)), away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
-    const note = notes.filter(Boolean).join(", ");
-    const button = element("button", { type: "button", title: `@${name}` }, nameOf(name));
-    button.dataset.person = name;
-    const isPresent = isHere && !away.has(name);
-    const face = element("i", { className: isPresent ? "face online" : "face" });
-    const made = element("li", { className: isPresent ? "here" : "away" }, button, face, element("small", { title: note }, note));
-    const label = `Remove ${nameOf(name)}`;
-    const isRemovable = remove && name !== me && (isLocked || restricted.includes(name));
-    if (isRemovable) made.append(element("button", { type: "button", className: "remove", title: label, aria: { label }, onclick: () => remove(name) }, "×"));
-    made.dataset.name = name;
-    return made;
-  };
-  const sorted = (names) => names.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)));
-  $("here").replaceChildren(...sorted(here).map((name) => item(name, true)));
-  $("here-title").hidden = here.length === 0;
-  $("away").replaceChildren(...sorted(absent).map((name) => item(name, false)));
-  $("away-title").hidden = absent.length === 0;
-  Object.assign($("more-members"), { hidden: more === 0, disabled: !showMore, textContent: `and ${more} more` });
-  $("member-count").textContent = count || "";
-  $("show-members").ariaLabel = `Members, ${count}${showMore ? "" : " here"}`;
 }

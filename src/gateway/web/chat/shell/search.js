@@ -3,21 +3,18 @@
 // One request is on its way at a time. If the user has typed on when its answer comes, the answer is dropped and the new query is sent.
 
 import { learnTitles } from "../model/directory.js";
-import { $, element, isComposing, place } from "../widgets/dom.js";
+import { $, NARROW, isComposing, place } from "../widgets/dom.js";
 import { closeLayer, openLayer } from "../widgets/layers.js";
-import { namesOf } from "../messages/commands.js";
+import { entry } from "../lists/entry.js";
+import { quoted } from "../messages/quoted.js";
 import { hashOf } from "../messages/jump.js";
-import { nameOf, people } from "../model/people.js";
-import { snippet } from "../text/snippet.js";
-import { counted, hueOf } from "../text/text.js";
-import { fullTime, shortTime } from "../text/times.js";
+import { people } from "../model/people.js";
+import { counted, isolated } from "../text/text.js";
 
 // The query is sent when the user has not typed for this long.
 const PAUSE_MS = 250;
 
 export class Search {
-  /** The names of the files in the last answer, by the index of their message. @type {Map<number, string>} */
-  #files = new Map();
   // The current search: {query, isDue: a page is wanted, next, incomplete, error}.
   #search = { query: "" };
   // By the index of their message, newest first: {room, node}.
@@ -29,15 +26,12 @@ export class Search {
   // isHeard(room) says whether the page is told of deletions in a room. jump(room, seq) shows a message. opened() makes room for the results.
   constructor(hooks) {
     Object.assign(this, { hooks, field: $("search-field"), list: $("results") });
-    this.field.onclick = () => this.open();
     this.field.oninput = () => {
-      this.open();
       clearTimeout(this.#timer);
       this.#timer = setTimeout(() => this.field.value.trim() !== this.#search.query && this.#begin(), PAUSE_MS);
     };
     $("search-form").onsubmit = (event) => {
       event.preventDefault();
-      this.open();
       this.#begin();
       // The keyboard of a phone would hide the results.
       if (matchMedia("(pointer: coarse)").matches) this.field.blur();
@@ -54,7 +48,7 @@ export class Search {
 
   // Whether the results lie over the messages, as on a phone.
   get covers() {
-    return $("show-search").checkVisibility();
+    return NARROW.matches;
   }
 
   open() {
@@ -82,11 +76,6 @@ export class Search {
     this.field.value = "";
     this.#isAsking = false;
     this.#begin();
-  }
-
-  /** The details of a message precede the answer that has it. @param {number} seq @param {{name: string}[]} [files] */
-  noteFiles(seq, files) {
-    if (files && this.#isAsking) this.#files.set(seq, namesOf(files));
   }
 
   // The message with the index `seq` was deleted or edited.
@@ -125,7 +114,6 @@ export class Search {
 
   async #ask(query, before) {
     this.#isAsking = true;
-    this.#files.clear();
     const content = { query, before, typed: true, as_member: true, utc_offset_min: -new Date().getTimezoneOffset() };
     const answer = await this.hooks.ask("SEARCH", content).catch((error) => ({ error, messages: [], next: before }));
     await Promise.all([people.learn(answer.messages.map((chat) => chat.sender_id)), learnTitles(answer.messages.map((chat) => chat.room_id))]);
@@ -152,23 +140,17 @@ export class Search {
     for (const [at, { seq, room_id: room }] of messages.entries()) this.#results.set(seq, { room, node: nodes[at] });
     const wasOnMore = document.activeElement === $("search-more");
     this.#draw();
-    if (wasOnMore) nodes[0]?.firstChild.focus();
+    if (wasOnMore) nodes[0]?.querySelector(".jump").focus();
   }
 
-  #build({ room_id: room, sender_id: sender, seq, timestamp, content }, marks) {
-    const time = element("time", { title: fullTime(timestamp) }, shortTime(timestamp));
-    const head = element("p", { className: "head" }, element("b", {}, nameOf(sender)), " ", element("span", {}, this.hooks.titleOf(room)), " ", time);
-    const link = element("a", { href: hashOf(room, seq) }, head, element("p", { dir: "auto" }, ...snippet(String(content), marks)));
-    const names = this.#files.get(seq);
-    if (names && !String(content).endsWith(names)) link.append(element("p", { className: "found-files", dir: "auto" }, names));
-    link.style.setProperty("--hue", hueOf(sender));
-    link.onclick = (event) => {
-      if (event.ctrlKey || event.metaKey || event.shiftKey) return;
-      event.preventDefault();
-      for (const one of this.list.querySelectorAll("a")) one.ariaCurrent = one === link ? "true" : null;
+  #build(said, marks) {
+    const { room_id: room, seq } = said;
+    const open = () => {
+      for (const one of this.list.children) one.ariaCurrent = one === node ? "true" : null;
       this.hooks.jump(room, seq);
     };
-    return element("li", {}, link);
+    const node = entry({ label: isolated(this.hooks.titleOf(room)), href: hashOf(room, seq), open }, quoted(said, marks));
+    return node;
   }
 
   #draw() {
@@ -195,7 +177,7 @@ export class Search {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (!step || event.altKey || !this.isOpen || isComposing(event)) return;
     event.preventDefault();
-    const stops = [this.field, ...$("search-body").querySelectorAll("a, button:not([hidden])")];
+    const stops = [this.field, ...$("search-body").querySelectorAll(".jump, #search-more:not([hidden])")];
     stops[stops.indexOf(document.activeElement) + step]?.focus();
   }
 }

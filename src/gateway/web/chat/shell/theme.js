@@ -7,7 +7,7 @@ const THEMES = ["", "light", "dark"];
 export function offerThemes(button) {
   const show = (theme = "") => {
     document.documentElement.dataset.theme = theme;
-    button.title = button.ariaLabel = `Colours: ${theme || "as the system"}`;
+    button.lastChild.textContent = theme || "as the system";
   };
   button.onclick = () => {
     const theme = THEMES[(THEMES.indexOf(ofAll().theme ?? "") + 1) % THEMES.length];

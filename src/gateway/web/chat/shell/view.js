@@ -1,19 +1,21 @@
 // Shows the state of the chat. `changed` in state.js calls this once per frame.
 
-import { drawList } from "../lists/side_panel.js";
+import { drawList, mainList } from "../lists/side_panel.js";
 import { drawCard } from "./card.js";
-import { dress } from "../widgets/faces.js";
-import { home, isQuiet, statusOf, teamName } from "../model/home.js";
+import { drawFaces } from "../widgets/faces.js";
+import { home, statusOf, teamName } from "../model/home.js";
 import { forgetReadOut, showTitle } from "./attention.js";
 import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
 import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "../text/irc_styles.js";
-import { isLooking, jump, mayInvite, showComposer, threadPanel, timeline, uninvite } from "./navigation.js";
-import { clearPanels, kindOf, showMembers, showRooms } from "./panels.js";
-import { nameOf, people } from "../model/people.js";
+import { isLooking, jump, showComposer, threadPanel, timeline } from "./navigation.js";
+import { clearMemberList, drawMemberList } from "./member_list.js";
+import { drawOwnMenu } from "./own_menu.js";
+import { clearRooms, kindOf, showRooms } from "./room_list.js";
+import { people } from "../model/people.js";
 import { drawQuoted } from "../messages/quoted.js";
-import { chat, isModerator, knowsServers } from "../model/state.js";
+import { chat } from "../model/state.js";
 import { counted } from "../text/text.js";
 import { whoTypes } from "../messages/typing.js";
 
@@ -52,30 +54,17 @@ function showTalk() {
   write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓");
 }
 
-function showRoomPanel() {
-  const { present, members } = chat;
-  showMembers(present, members.show(present), !present.isConversation && isModerator(present) ? uninvite : undefined);
-  $("invite").hidden = !mayInvite(present);
-}
-
-function showOwnPanel(inboxCount) {
+function showPlaces(inboxBadge, rooms) {
   const { session, roster, role } = chat;
-  write("me", nameOf(session.name));
-  $("me").disabled = !roster.isKept;
-  $("me").title = roster.isKept ? `@${session.name}: your name, photo, status, password and devices` : "";
-  write("server", session.isOnline ? `on ${session.server}` : "connecting");
-  $("server").hidden = !knowsServers();
-  write("my-status", knowsServers() ? "" : session.isOnline ? statusOf(session.name) || "Online" : "Connecting…");
-  dress($("my-face"), session.name);
-  $("my-face").classList.toggle("online", session.isOnline);
   write("cluster", teamName());
-  for (const id of ["show-saved", "show-threads", "show-later", "send-later", "show-quiet"]) $(id).hidden = !home.isKept;
-  $("show-quiet").classList.toggle("on", isQuiet(home.card));
-  $("show-inbox").hidden = $("show-unread").hidden = !roster.isKept;
-  $("show-people").hidden = session.design === "ring";
+  $("show-later").hidden = $("send-later").hidden = !home.isKept;
+  $("show-inbox").hidden = !roster.isKept;
+  $("show-search").hidden = session.design === "ring";
   $("show-admin").hidden = !roster.isKept || role !== "admin";
-  write("inbox-count", inboxCount);
-  $("show-inbox").classList.toggle("mentioned", inboxCount !== "");
+  write("inbox-count", inboxBadge);
+  $("show-inbox").classList.toggle("mentioned", inboxBadge !== "");
+  $("show-inbox").classList.toggle("unread", rooms.some((room) => room.hasNews));
+  $("help").classList.toggle("for-account", roster.isKept === true);
 }
 
 // The elements that show names or texts of a session, and are filled anew before they are seen again.
@@ -85,7 +74,8 @@ const FILLED = `#room-name, #topic, .typing, #no-writing, #notice, #missing, #me
 /** Hidden text can still be read by the next person at this computer. */
 export function clearView() {
   forgetReadOut();
-  clearPanels();
+  clearRooms();
+  clearMemberList();
   for (const one of document.querySelectorAll(FILLED)) {
     one.replaceChildren();
     one.removeAttribute("title");
@@ -94,27 +84,26 @@ export function clearView() {
   for (const name of ["placeholder", "aria-label"]) $("field").removeAttribute(name);
 }
 
-/** @param {string} inboxCount */
-export function refresh(inboxCount) {
-  const { present, session, roster, reading } = chat;
+/** @param {string} inboxBadge */
+export function refresh(inboxBadge) {
+  const { present, roster, reading } = chat;
   jump.merge();
   threadPanel.draw();
   const shown = present.copy ?? present;
   if (!jump.excerpt && timeline.room !== shown) timeline.show(shown);
   timeline.draw();
-  $("search").hidden = $("show-search").hidden = session.design === "ring";
   if (isLooking(present) && present.markRead()) reading.keepMarker(present);
   const { sorted } = roster;
   showRooms(sorted, present);
-  showTitle(present.title, sorted);
-  $("show-unread").classList.toggle("unread", sorted.some((room) => room.hasNews));
-  $("show-threads").classList.toggle("unread", sorted.some((room) => room.unreadReplies > 0));
+  showTitle(mainList()?.title ?? present.title, sorted);
   showTalk();
   showGreeting();
   drawList();
   drawQuoted();
   drawCard();
-  showRoomPanel();
-  showOwnPanel(inboxCount);
+  showPlaces(inboxBadge, sorted);
+  drawOwnMenu();
   drawChooser();
+  drawFaces();
+  drawMemberList(present);
 }

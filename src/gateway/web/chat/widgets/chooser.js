@@ -2,6 +2,7 @@
 
 import { showDialog } from "./dialog.js";
 import { $, element, place, walk } from "./dom.js";
+import { faceOf } from "./faces.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
 
@@ -38,7 +39,7 @@ function row(name) {
     else ticked.delete(name);
     drawChooser();
   };
-  return element("li", {}, element("label", {}, box, element("b"), " ", element("small")));
+  return element("li", {}, element("label", {}, box, faceOf(name), element("b"), " ", element("small")));
 }
 
 /** Shows what is known now, if the dialog is open. */
@@ -51,7 +52,7 @@ export function drawChooser() {
     const { name, online, display_name: shown } = person;
     if (!rows.has(name)) rows.set(name, row(name));
     const node = rows.get(name);
-    node.className = online ? "here" : "away";
+    node.querySelector(".face").classList.toggle("online", online === true);
     node.querySelector("b").textContent = shown ?? nameOf(name);
     node.querySelector("small").textContent = notesOf(person);
     return node;

@@ -11,7 +11,7 @@ import { closeLayer, dismiss, openLayer } from "./layers.js";
 // The fields whose text would be lost with their form. A query or a password is not worth a question.
 const WORTH_KEEPING = "form[method=post] :is(textarea, input:not([type]), input[type=text], input[type=url]):not([autocomplete=one-time-code])";
 /** The fields in which the user has typed since their form was last submitted. @type {WeakSet<Element>} */
-const unsaved = new WeakSet();
+export const unsaved = new WeakSet();
 
 /** Asks before text that was typed in `node` is lost. @param {Element} node @returns {Promise<boolean> | undefined} */
 function mayDiscard(node) {

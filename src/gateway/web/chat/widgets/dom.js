@@ -6,6 +6,9 @@ export const $ = (id) => document.getElementById(id);
 // What the server has written into the page: {guests, proxy, authority}, each "yes" or "no".
 export const facts = document.body.dataset;
 
+// As in the style sheets: a thread, a list or the search has no room beside the messages.
+export const NARROW = matchMedia("(max-width: 62rem)");
+
 // Whether a key belongs to an input method. Safari ends the composition before it reports the last key, which then has only this code.
 export const isComposing = (event) => event.isComposing || event.keyCode === 229;
 

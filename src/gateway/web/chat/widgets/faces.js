@@ -5,6 +5,7 @@ import { cardOf } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { changed } from "../model/state.js";
 import { hueOf } from "../text/text.js";
+import { element } from "./dom.js";
 
 const RETRY_MS = 10_000;
 
@@ -33,4 +34,17 @@ export function dress(node, name) {
   Object.assign(node.dataset, { face, initial });
   node.style.setProperty("--hue", String(hueOf(name)));
   node.style.setProperty("--photo", url ? `url(${url})` : null);
+}
+
+/** A face that `drawFaces` keeps current. @param {string} name */
+export function faceOf(name) {
+  const face = element("i", { className: "face" });
+  face.dataset.of = name;
+  dress(face, name);
+  return face;
+}
+
+/** Call it for each frame: photos arrive later. */
+export function drawFaces() {
+  for (const face of document.getElementsByTagName("i")) if (face.dataset.of && !face.closest("dialog:not([open])")) dress(face, face.dataset.of);
 }

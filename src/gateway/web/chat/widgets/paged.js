@@ -2,6 +2,7 @@
 
 import { button, hint } from "./dialog.js";
 import { element } from "./dom.js";
+import { faceOf } from "./faces.js";
 
 /**
  * Resolves when the first page is there.
@@ -34,5 +35,6 @@ export async function paged(empty, pageOf, field) {
 /** @param {string} label */
 export const searchField = (label) => element("input", { type: "search", dir: "auto", placeholder: label, autocapitalize: "none", aria: { label } });
 
-/** @param {{title: string, note: string, open: () => void}} row */
-export const rowOf = ({ title, note, open }) => element("button", { type: "button", onclick: open }, element("bdi", {}, title), element("small", {}, note));
+/** @param {{title: string, note: string, open: () => void, person?: string}} row */
+export const rowOf = ({ title, note, open, person }) =>
+  element("button", { type: "button", onclick: open }, person ? faceOf(person) : "", element("bdi", {}, title), element("small", {}, note));

@@ -1,9 +1,10 @@
 // A list above a text field that completes what the user is typing. The focus stays in the field.
 
 import { element, isComposing } from "./dom.js";
+import { faceOf } from "./faces.js";
 
 /**
- * @typedef {{text: string, label: string, note?: string}} Item `text` is inserted.
+ * @typedef {{text: string, label: string, note?: string, person?: string}} Item `text` is inserted. A `person` is shown with a face.
  * @typedef {{length: number, items: Item[]}} Offer An item replaces `length` characters before the caret.
  * @typedef {(before: string) => Offer | undefined | Promise<Offer | undefined>} Source
  */
@@ -50,9 +51,9 @@ class Suggestions {
   /** @param {Offer} offer */
   open({ length, items }) {
     this.close();
-    const options = items.slice(0, ITEMS_MAX).map(({ label, note = "" }, at) => {
+    const options = items.slice(0, ITEMS_MAX).map(({ label, note = "", person }, at) => {
       const properties = { id: `suggestion-${at}`, role: "option", onclick: () => this.#choose(at) };
-      return element("li", properties, element("bdi", {}, label), " ", element("small", {}, note));
+      return element("li", properties, person ? faceOf(person) : "", element("bdi", {}, label), " ", element("small", {}, note));
     });
     const box = element("ul", { id: "suggestions", role: "listbox", aria: { label: "Suggestions" } }, ...options);
     // A tap must not take the focus, or a phone would hide its keyboard.

@@ -1,0 +1,23 @@
+// A message in the inbox. The user can react to it and reply to it without leaving the list.
+
+import { pickReaction, toggleReaction } from "../messages/messaging.js";
+import { quoted } from "../messages/quoted.js";
+import { chat } from "../model/state.js";
+import { follow, openThreadBesideList } from "../shell/navigation.js";
+import { entry } from "./entry.js";
+
+/**
+ * @param {import("../messages/quoted.js").Chat} said
+ * @param {Omit<import("./entry.js").Head, "open">} head
+ * @param {number} [root] of the thread that a click on the row opens. Without it, a click shows the message in its room.
+ */
+export function answerable(said, head, root) {
+  const { room_id: id, seq } = said;
+  const room = chat.rooms.get(id);
+  const reply = () => openThreadBesideList(id, root ?? room?.detailsOf(seq)?.thread ?? seq, root && root !== seq ? seq : undefined);
+  /** @type {import("./entry.js").Action[]} */
+  const answers = [["react", "Add a reaction", (button) => pickReaction(id, said, button)], ["reply", "Reply in a thread", reply]];
+  const actions = [...(room && !room.whyNoWriting ? answers : []), ...(head.actions ?? [])];
+  const hooks = { reply, react: (/** @type {{seq: number}} */ message, /** @type {string} */ emoji) => toggleReaction(id, message, emoji) };
+  return entry({ ...head, actions, open: root ? reply : () => follow({ id, seq }) }, quoted(said, undefined, hooks));
+}

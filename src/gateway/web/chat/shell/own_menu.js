@@ -1,0 +1,53 @@
+// The user's name in the foot of the sidebar, and the menu behind it.
+
+import { home, isQuiet, statusOf } from "../model/home.js";
+import { nameOf } from "../model/people.js";
+import { changed, chat, knowsServers } from "../model/state.js";
+import { placeMenu, showDialog } from "../widgets/dialog.js";
+import { $, write } from "../widgets/dom.js";
+import { dress } from "../widgets/faces.js";
+import { offerNotifications, offerSound } from "./attention.js";
+import { keepPush } from "./push.js";
+import { offerThemes } from "./theme.js";
+
+/** @param {{changePassword: Parameters<typeof import("../account/account.js").showLogins>[0], leave: () => void}} hooks */
+export function offerOwnMenu({ changePassword, leave }) {
+  const menu = /** @type {HTMLDialogElement} */ ($("own-menu"));
+  $("me").onclick = () => {
+    showDialog(menu);
+    placeMenu(menu, $("own").getBoundingClientRect());
+  };
+  const items = {
+    "show-profile": async () => (await import("../account/profile.js")).showProfile(),
+    "show-logins": async () => (await import("../account/account.js")).showLogins(changePassword),
+    "show-mail": async () => (await import("../account/account.js")).showMailAndPush(),
+    "show-quiet": async () => (await import("../account/profile.js")).showQuietTimes(),
+    "show-help": () => showDialog(/** @type {HTMLDialogElement} */ ($("help"))),
+    leave,
+  };
+  for (const [id, use] of Object.entries(items)) {
+    $(id).onclick = () => {
+      menu.close();
+      use();
+    };
+  }
+  // The switches leave the menu open, so that the user sees their new state.
+  offerNotifications($("notifications"), () => keepPush(true).then(changed));
+  offerSound($("sound"));
+  offerThemes($("theme-switch"));
+}
+
+/** Call it for each frame. */
+export function drawOwnMenu() {
+  const { session, roster } = chat;
+  if (!session) return;
+  write("me", nameOf(session.name));
+  write("server", session.isOnline ? `on ${session.server}` : "connecting");
+  $("server").hidden = !knowsServers();
+  write("my-status", knowsServers() ? "" : session.isOnline ? statusOf(session.name) || "Online" : "Connecting…");
+  dress($("my-face"), session.name);
+  $("my-face").classList.toggle("online", session.isOnline);
+  $("account-items").hidden = !roster?.isKept;
+  $("show-quiet").hidden = $("show-mail").hidden = !home.isKept;
+  for (const id of ["own", "show-quiet"]) $(id).classList.toggle("on", isQuiet(home.card));
+}

@@ -1,0 +1,83 @@
+"""Focus, layers, the browser's history, and the reading position. test_random_user.py tries the same in any order."""
+
+from tests.browser.test_catching_up import post
+from tests.browser.test_parts import agree
+from tests.browser.test_search import IS_IN_VIEW, say_all
+from tests.harness.browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, Case
+from tests.harness.servers import Client
+
+# Counts the tones, and keeps the number on the app's icon.
+SIGNALS = """
+    window.tones = 0;
+    OscillatorNode.prototype.start = () => { tones += 1 };
+    navigator.setAppBadge = async (count) => { window.badge = count }"""
+
+
+class Layers(Case):
+    def setUp(self):
+        servers = self.cluster(["127.0.0.1"])
+        servers.add_user("ann", PASSWORD)
+        self.bob = self.enterContext(Client(servers.servers[0], "bob", rooms=("lobby", "plans")))
+        with Client(servers.servers[0], "ann", PASSWORD, ("lobby", "plans")) as ann:
+            for room in ("lobby", "plans"):
+                ann.ask("FOLLOW", room_id=room)
+        self.page = self.browser(servers.url() + "#lobby")
+        self.page.log_in("ann", PASSWORD)
+        self.page.wait_for("#show-later")
+
+    def expect_address(self, address):
+        self.page.until(f"the address is {address}", lambda: self.page.js("return location.hash") == address)
+
+    def test_back_closes_one_layer_asks_about_text_and_skips_closed_layers(self):
+        page = self.page
+        page.click("#rooms a[href='#plans']")
+        page.press("/remind tea" + ENTER)
+        page.wait_for("[name=timer]")
+        page.call("/back", {})
+        page.wait_for(".question", "Discard")
+        page.press(ESCAPE)
+        self.assertEqual(page.js("return document.querySelector('[name=timer] textarea').value"), "tea")
+        page.click_at(5, 5)
+        agree(page)
+        page.until("the dialog is gone", lambda: not page.shows(".sheet"))
+        page.press(CONTROL + "j" + RELEASE)
+        self.expect_address("#/mentions")
+        page.press(CONTROL + "k" + RELEASE)
+        page.call("/back", {})
+        page.until("only the finder is closed", lambda: not page.shows("#finder") and page.shows("#side"))
+        page.call("/back", {})
+        self.expect_address("#plans")
+        page.click("#room-menu")
+        page.wait_for(".menu[open]")
+        page.press("go on")
+        self.assertEqual(page.js("return document.querySelector('#field').value"), "go on")
+        page.call("/back", {})
+        page.wait_for("#title", "lobby")
+
+        page.click("#members-close")
+        page.reload()
+        page.wait_for("#title", "lobby")
+        self.assertFalse(page.shows("#members-panel"))
+        page.click("#show-members")
+        page.wait_for("#here", "ann")
+
+    def test_what_arrives_behind_a_list_is_not_skipped_and_a_mention_sounds(self):
+        page = self.page
+        page.js(SIGNALS)
+        page.click("#show-later")
+        post(self.bob, "plans", "@ann in silence")
+        page.until("the icon counts it", lambda: page.js("return window.badge") == 1)
+        page.wait_for("#inbox-count", "1")
+        self.assertEqual(page.js("return tones"), 0)
+        page.js("localStorage.roundtable = JSON.stringify({ ...JSON.parse(localStorage.roundtable), sound: true })")
+        post(self.bob, "plans", "@ann aloud")
+        page.until("it sounds", lambda: page.js("return tones") == 1)
+
+        say_all(self.bob, [f"line {number}" for number in range(250)], "lobby")
+        page.until("all have arrived", lambda: page.label("lobby") == "lobby, 251 unread")
+        page.press(ESCAPE)
+        page.wait_for("#to-end", "251 new messages")
+        self.assertTrue(page.js(IS_IN_VIEW, ".new + .message"))
+        self.assertEqual(page.texts(".new + .message .body"), ["line 0"])
+        page.click("#rooms a[href='#plans']")
+        page.until("the icon has no number", lambda: page.js("return badge") == 0)
