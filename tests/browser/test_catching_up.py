@@ -77,7 +77,7 @@ class CatchingUp(Case):
         page.wait_for("#thread .body", "who can help?")
         page.press("I can" + ENTER)
         page.wait_for("#thread [data-state=safe]", "I can")
-        self.assertEqual(bob.ask("THREAD", room_id="plans", content={"index": index})["content"]["messages"][-1]["content"], "I can")
+        self.assertEqual(bob.ask("THREAD", room_id="plans", content={"index": index})["content"]["messages"][-1]["content"], f"\x01TAGS +draft/reply={index}\x01I can")
         page.call("/back", {})
         page.until("only the thread is closed", lambda: not page.shows("#thread") and page.shows("#side"))
 

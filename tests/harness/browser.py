@@ -267,7 +267,7 @@ class Browser:
         self.call(f"/element/{next(iter(found.values()))}/value", {"text": str(file)})
 
     def messages(self):
-        return self.texts(".message .body")
+        return self.texts(".scroller .message .body")
 
     def label(self, room):
         return self.js("return document.querySelector(arguments[0])?.ariaLabel", f"#rooms a[href='#{room}']")

@@ -91,8 +91,8 @@ export function unreadList() {
         /** @type {Chat[]} */
         const said = await remembered(room.id, [most, stateOf(room)], () => unreadIn(room, most)).catch(() => []);
         const told = items.flatMap((item) => (item.room_id === room.id && item.message) || []);
-        // The replies come first, thread by thread: they concern the user.
-        const rank = (/** @type {Chat} */ one) => rootOf(room, one) || Number.MAX_SAFE_INTEGER;
+        // The replies of a thread stand together, after its root.
+        const rank = (/** @type {Chat} */ one) => rootOf(room, one) || one.seq;
         return [...new Map([...said, ...told].map((one) => [one.seq, one])).values()].sort((a, b) => rank(a) - rank(b) || a.seq - b.seq);
       }));
       return { rows: rooms.flatMap((room, at) => rowsOf(room, parts[at].slice(0, most))), hasMore: parts.some((part) => part.length > most) };
