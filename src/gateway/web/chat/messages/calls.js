@@ -11,9 +11,6 @@ const WORDS = "Join the call: ";
 // The meeting service does not tell when a call ends. After this time the page no longer invites to it.
 const RECENT_MS = 3_600_000;
 
-/** @param {string} link */
-export const newCall = (link = home.meeting + randomHex(16)) => `\u0001TAGS +roundtable/call\u0001${WORDS}${link}`;
-
 /** @param {string} text @returns {string | undefined} the link, if the message is a call */
 export function callIn(text) {
   if (!home.meeting || !hasTag(text, "call")) return undefined;
@@ -42,6 +39,6 @@ export function startCall(title, post) {
   const dialog = openDialog("question", "Start a call", element("div", {}, element("p", {}, question), answers));
   start.onclick = () => {
     dialog.close();
-    post(newCall(link));
+    post(`\u0001TAGS +roundtable/call\u0001${WORDS}${link}`);
   };
 }

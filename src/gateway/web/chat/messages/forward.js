@@ -27,7 +27,8 @@ export function forward(id, seq) {
       return undefined;
     };
     return [
-      drafted(link),
+      // A link in the message must not lead away from the dialog.
+      Object.assign(drafted(link), { onclick: () => false }),
       hint(isPrivate ? "This message is private. People who cannot read it here get only a link that they cannot open." : ""),
       form({ name: "forward", verb: "Forward", className: "primary" }, [labelled("To", target), labelled("Comment", comment)], post),
     ];

@@ -4,7 +4,7 @@ import { filesView } from "../files/file_view.js";
 import { labelOf } from "../model/directory.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
-import { shortTime } from "../text/times.js";
+import { clockTime, dayOf, shortTime } from "../text/times.js";
 import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { namesOf, wordsOf } from "./commands.js";
@@ -19,12 +19,15 @@ const TEXT_MAX = 600;
 /** @param {string} id */
 const placeOf = (id) => (id.includes("+") || chat.rooms.get(id)?.isGroup ? "a conversation" : `#${labelOf(id)}`);
 
+/** @param {number} at */
+const timeOf = (at) => (dayOf(at) === dayOf(Date.now()) ? clockTime(at) : shortTime(at));
+
 /** @param {Link} link @param {Linked} linked @param {HTMLElement} [shownFiles] */
 function cardOf({ id, isThread }, { seq, sender = "", at = 0, text, files, edited_ms: editedAt, written_ms: writtenAt }, shownFiles) {
   if (text === undefined) return element("div", { className: "linked gone" }, "This message was deleted, or is no longer stored.");
   const face = element("i", { className: "face" });
   face.dataset.sender = sender;
-  const facts = [markOf(sender), `in ${placeOf(id)}`, shortTime(writtenAt ?? at), editedAt && "edited"].filter(Boolean).join(" · ");
+  const facts = [markOf(sender), `in ${placeOf(id)}`, timeOf(writtenAt ?? at), editedAt && "edited"].filter(Boolean).join(" · ");
   const href = hashOf(id, seq) + (isThread ? "/thread" : "");
   const source = element("a", { className: "source", href, title: "Go to this message" }, face, element("b", {}, nameOf(sender)), " ", element("small", {}, facts));
   const words = wordsOf(text);
@@ -61,7 +64,7 @@ export class Cards {
   get state() {
     return this.links.flatMap((link) => {
       const linked = linkedBy(link);
-      return [linked, linked && people.version, labelOf(link.id), ...knowledgeFor(linked?.text ?? "")];
+      return [linked, linked && people.version, linked && dayOf(Date.now()), labelOf(link.id), ...knowledgeFor(linked?.text ?? "")];
     });
   }
 

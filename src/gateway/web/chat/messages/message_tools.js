@@ -95,7 +95,7 @@ export class Tools {
   #openMenu(anchor, items, ...above) {
     const buttons = menuButtons(...items.map(([name, text, use]) => [name, [signOf(name), text], use]));
     anchor.classList.add("picking");
-    const menu = openMenu("Actions", anchor, ...above, element("div", {}, ...buttons));
+    const menu = openMenu("Actions", anchor, ...above, element("div", { className: "message-actions" }, ...buttons));
     menu.onclose = () => anchor.classList.remove("picking");
   }
 }
