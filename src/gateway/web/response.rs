@@ -134,7 +134,7 @@ impl Response {
         let (sockets, files) = (hosts.web_sockets(), hosts.web_sockets().replace(" ws", " http"));
         let policy = format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:{files}; \
-             manifest-src 'self'; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+             media-src 'self'{files}; manifest-src 'self'; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
         );
         response.with_header("ETag", &tag).with_header("Content-Security-Policy", &policy)
     }

@@ -1,7 +1,7 @@
 //! `PUT` and `GET` of the [files](crate::domain::ticket) that users share.
 //!
-//! A file is a stranger's data. So only a picture of a known type is shown, and all else is a download. The path is the only proof, and no
-//! cookie counts. So the pages of the other servers may use it.
+//! A file is a stranger's data. So only a picture of a known type is shown, and all else is a download. A recording has its media type,
+//! which the page's players need. The path is the only proof, and no cookie counts. So the pages of the other servers may use it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -74,14 +74,16 @@ pub(in crate::gateway) fn send(
 ) -> io::Result<()> {
     let Download { mut file, hash, name } = download;
     let (size, tag, mut first) = (file.metadata()?.len(), format!("\"{hash}\""), [0; 12]);
-    let media = file.read_at(&mut first, 0).map(|count| media_of(&first[..count]))?;
+    let first = file.read_at(&mut first, 0).map(|count| &first[..count])?;
+    let picture = media_of(first);
+    let media = picture.or_else(|| recording_of(first));
     let (status, range) = match head.range.as_deref().and_then(|text| range_of(text, size)) {
         _ if head.request.has_version(&tag) => (304, 0..0),
         None => (200, 0..size),
         Some(range) if range.is_empty() => (416, 0..0),
         Some(range) => (206, range),
     };
-    let shown = if media.is_some() { "inline" } else { "attachment" };
+    let shown = if picture.is_some() { "inline" } else { "attachment" };
     let mut response =
         Response::new(status, media.unwrap_or("application/octet-stream"), Vec::new())
             .with_header("Content-Disposition", &format!("{shown}; filename*=UTF-8''{name}"))
@@ -104,6 +106,25 @@ pub(in crate::gateway) fn send(
     }
     file.seek(SeekFrom::Start(range.start))?;
     transfer::send(conn, &mut file, length)
+}
+
+/// The media type of a file that begins with `bytes`, if it is video or sound.
+fn recording_of(bytes: &[u8]) -> Option<&'static str> {
+    match bytes {
+        [_, _, _, _, b'f', b't', b'y', b'p', brand @ ..] => match brand {
+            b"M4A " => Some("audio/mp4"),
+            b"qt  " => Some("video/quicktime"),
+            // Photos have the same container.
+            b"heic" | b"heix" | b"mif1" | b"avif" => None,
+            _ => Some("video/mp4"),
+        },
+        [0x1a, 0x45, 0xdf, 0xa3, ..] => Some("video/webm"),
+        [b'O', b'g', b'g', b'S', ..] => Some("audio/ogg"),
+        [b'f', b'L', b'a', b'C', ..] => Some("audio/flac"),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'A', b'V', b'E', ..] => Some("audio/wav"),
+        [b'I', b'D', b'3', ..] | [0xff, 0xfb | 0xfa | 0xf3 | 0xf2 | 0xe3, ..] => Some("audio/mpeg"),
+        _ => None,
+    }
 }
 
 /// The bytes of a file of `size` that the header Range means; empty if the file has none of them. `None` unless it names one range. The
