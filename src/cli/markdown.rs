@@ -14,6 +14,8 @@ use crate::domain::markup::{Atom, AtomKind, MASK, Role, atoms, heading, is_paste
 
 /// Turns the look of code on, and then off.
 pub(super) const CODE: char = '\u{11}';
+/// The page puts this space without a width beside a mark that would not count there, as in the middle of a word.
+const SEPARATOR: char = '\u{200b}';
 /// A longer text is shown as it was written.
 const TEXT_BYTES_MAX: usize = 16 * 1024;
 
@@ -115,10 +117,17 @@ impl<'a> Writer<'a> {
                 AtomKind::Escaped => words.replace("\\`", "`").replace("\\]", "]"),
                 AtomKind::Address | AtomKind::Name => words.into(),
             };
-            self.out.extend([&self.text[part.start..whole.start], &shown]);
+            self.words(part.start..whole.start);
+            self.out.push_str(&shown);
             part.start = whole.end;
         }
-        self.out.push_str(&self.text[part]);
+        self.words(part);
+    }
+
+    /// Writes `part`, which has no atoms, without the separators at its ends and after its literal marks.
+    fn words(&mut self, part: Range<usize>) {
+        let pieces = self.text[part].split_inclusive(['*', '_', '~']);
+        self.out.extend(pieces.map(|piece| piece.trim_matches(SEPARATOR)));
     }
 }
 
@@ -144,6 +153,7 @@ mod tests {
             ("**a** *b* _c_ ~~d~~ `*e*`", "\x02a\x02 \x1db\x1d \x1dc\x1d \x1ed\x1e \x11*e*\x11"),
             ("**a _b_**, ***c***", "\x02a \x1db\x1d\x02, \x1d\x02c\x02\x1d"),
             ("很**好**的 \\*a\\*", "很\x02好\x02的 *a*"),
+            ("un\u{200b}**paid**", "un\x02paid\x02"),
             ("[a](https://b.example)", "\x1fa\x1f <https://b.example>"),
             ("> a\n - b", "▎ a\n • b"),
             ("```rust\n*a*\n```\n*b*", "```\x11rust\n*a*\n\x11```\n\x1db\x1d"),
