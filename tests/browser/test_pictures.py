@@ -1,9 +1,13 @@
 """Files in the chat page: pasted, chosen and dropped; without their location; and still there when their server is gone."""
 
+import base64
+import io
 import shutil
+import wave
 
 from tests.browser.test_failover import TeamCase
-from tests.harness.browser import ENTER, PASSWORD
+from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.sharing import Sharer, Team
 
 # Makes `window.file`, a noisy picture of 1200 by 800 pixels. As a JPEG it has a location, and was taken with the camera turned.
 MAKE = """
@@ -27,6 +31,14 @@ GIVE = """
     const event = arguments[0] == 'paste' ? new ClipboardEvent('paste', {clipboardData: data, bubbles: true})
         : new DragEvent('drop', {dataTransfer: data, bubbles: true});
     document.querySelector('#field').dispatchEvent(event)"""
+# Makes `window.file`, a short video.
+RECORD = """
+    const canvas = Object.assign(document.createElement('canvas'), {width: 64, height: 36});
+    const recorder = new MediaRecorder(canvas.captureStream(), {mimeType: 'video/webm;codecs=vp8'});
+    const [parts, painter] = [[], setInterval(() => canvas.getContext('2d').fillRect(0, 0, Math.random() * 64, 36), 20)];
+    recorder.ondataavailable = ({ data }) => parts.push(data) && new Blob(parts).size > 500 && recorder.stop();
+    recorder.start(50);
+    return new Promise((resolve) => { recorder.onstop = resolve }).then(() => { clearInterval(painter); window.file = new File(parts, 'demo.webm') })"""
 HASH = "(bytes) => crypto.subtle.digest('SHA-256', bytes).then((hash) => [...new Uint8Array(hash)].join())"
 
 
@@ -95,3 +107,37 @@ class Pictures(TeamCase):
         anna.js(GIVE, "drop")
         anna.wait_for("body", "the limit is 100 MiB")
         self.assertNotIn("--", anna.texts("#notice")[0])
+
+
+class Players(Case):
+    def test_recordings_play_and_seek_and_stay_downloads(self):
+        team = self.closing(Team(self.folder(), 1, "--guests", "no")).wait()
+        server, authority = team.servers[0], team.folder / "authority.crt"
+        authority.write_bytes(team.http(server, "GET", "/certificate/authority.crt").body)
+        team.add_user("anna", PASSWORD)
+        bot = self.enterContext(Sharer(server, "ci", team.operate("user", "add", "ci", "--bot").stdout.strip()))
+        sound = io.BytesIO()
+        with wave.open(sound, "wb") as writer:
+            writer.setparams((1, 1, 8000, 0, "NONE", ""))
+            writer.writeframes(bytes(8000 * 60))
+        _, headers, _ = team.http(server, "GET", bot.path(team.share(bot, sound.getvalue(), "talk.wav")))
+        told = [headers[name] for name in ("Content-Type", "Content-Disposition", "Content-Security-Policy", "X-Content-Type-Options")]
+        self.assertEqual(told, ["audio/wav", "attachment; filename*=UTF-8''talk.wav", "default-src 'none'; sandbox", "nosniff"])
+        self.assertEqual(team.http(server, "GET", bot.path(team.share(bot, b"<script>", "page.mp4"))).headers["Content-Type"], "application/octet-stream")
+
+        page = self.browser(team.url(), authority=authority)
+        page.log_in("anna", PASSWORD)
+        page.wait_for(".message .standing", "bot")
+        page.until("the sound is loaded", lambda: page.js("return document.querySelector('.player audio')?.duration") == 60)
+        seek = "const audio = document.querySelector('audio'); audio.currentTime = 50; return new Promise((done) => { audio.onseeked = () => done(audio.currentTime) })"
+        self.assertEqual(page.js(seek), 50)
+        page.js(RECORD)
+        page.js(GIVE, "drop")
+        page.type("#field", ENTER)
+        page.until("the video is loaded", lambda: page.js("return document.querySelector('[aria-label=\"demo.webm\"]')?.videoWidth") == 64)
+
+        # A program does not tell the size of its picture.
+        page.js(MAKE, "image/png", "chart.png")
+        team.share(bot, base64.b64decode(page.js("return file.bytes().then((bytes) => bytes.toBase64())")), "chart.png")
+        page.until("the picture has no bars", lambda: shown(page, "chart.png") == [420, 280, 1200, 800])
+        page.picture("players")

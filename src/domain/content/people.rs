@@ -44,7 +44,7 @@ pub struct People {
     pub next: Option<String>,
 }
 
-/// An account in [`People`]. A guest is told only the two names.
+/// An account in [`People`]. A guest is told only the two names, and whether it is a bot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -66,6 +66,9 @@ pub struct Person {
     /// Whether logins are refused.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
+    /// Whether only programs use it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) bot: bool,
     /// Whether it has a connection.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub online: bool,

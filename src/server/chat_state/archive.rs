@@ -63,8 +63,7 @@ impl Archivist<'_> {
             role: it.role,
             restricted: it.is_restricted,
             disabled: it.is_disabled,
-            // An imported person may have a token before an invitation.
-            bot: it.is_bot() && (it.came_as_bot || !self.0.imports.has_account(it.since)),
+            bot: self.0.is_bot(it),
             needs_factor: it.needs_factor(Passwords::Yes),
             // An import mails an invitation there, so it must not be one that its owner has mistyped.
             email: it

@@ -90,8 +90,7 @@ impl Imports {
     }
 
     /// Whether the account that the entry `since` has made is that of an imported person or bot.
-    #[cfg(feature = "import")]
-    pub(super) fn has_account(&self, since: Index) -> bool {
+    fn has_account(&self, since: Index) -> bool {
         self.people.values().any(|it| it.1 == since)
     }
 
@@ -381,6 +380,11 @@ impl Overview<'_> {
 }
 
 impl ReplicatedStorage {
+    /// Whether only programs use `account`. An imported person may have a token before an invitation.
+    pub(crate) fn is_bot(&self, account: &Account) -> bool {
+        account.is_bot() && (account.came_as_bot || !self.imports.has_account(account.since))
+    }
+
     /// Applies an operator's IMPORT at `seq`.
     pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
         use ImportItem as I;

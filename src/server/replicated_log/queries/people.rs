@@ -116,6 +116,7 @@ fn page_of<'a>(
         role: is_told.then_some(account.role),
         restricted: account.is_restricted && (is_told || name == request.user),
         disabled: is_told && account.is_disabled,
+        bot: storage.is_bot(account),
         online: is_told && core.presence.is_connected(name),
     });
     let (people, has_more) = first_page(people, most);

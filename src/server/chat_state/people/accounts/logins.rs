@@ -98,7 +98,6 @@ impl Account {
     }
 
     /// Whether only programs use it: nobody owns it or is invited to it, or only JWTs have signed on.
-    #[cfg(feature = "import")]
     pub(crate) fn is_bot(&self) -> bool {
         let has_person = self.verifier.is_some()
             || self.linked.as_ref().is_some_and(|it| it.until_ms > 0)
