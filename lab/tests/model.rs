@@ -117,6 +117,7 @@ mod simulated {
         finds("OpenPresence", "--on raft", "presence shows too much");
         finds("OpenLists", "--on raft", "directory shows too much");
         finds("OpenExport", "--on raft", "export shows too much");
+        finds("OpenQuotation", "--on raft --seed 2", "quotation shows too much");
     }
 
     #[test]

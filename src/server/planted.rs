@@ -199,6 +199,7 @@ pub(crate) enum ChatFault {
     OpenPresence,
     OpenLists,
     OpenExport,
+    OpenQuotation,
 }
 
 static CHAT_FAULT: std::sync::OnceLock<ChatFault> = std::sync::OnceLock::new();

@@ -58,6 +58,12 @@ fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
     all
 }
 
+/// What `linked.js` of the page sends for a link to `chat`.
+fn request_for_link(chat: &Value) -> Option<Value> {
+    let index = chat["seq"].as_u64()?;
+    Some(frame("HISTORY", text(&chat["room_id"]), json!({"after": index - 1, "before": index + 1})))
+}
+
 impl Look {
     /// Asks about the places of `chat`.
     pub(super) fn take(clients: &mut Clients, chat: &Chat) -> Checked<Self> {
@@ -93,8 +99,25 @@ impl Look {
         Ok(look)
     }
 
-    /// Adds the ways that take long: the export of each account, its way to log in, the HTTP API, and each file and emoji.
+    /// Follows a link to each message that anybody has read at a person's site, also to a deleted one, with the request of the page.
+    fn add_quotations(&mut self, clients: &mut Clients) -> Checked {
+        self.ways.insert(Way::Quotation);
+        for (name, view) in &mut self.views {
+            let site = clients.sessions[name].site();
+            let known = clients.known.iter().filter(|((at, _), _)| *at == site);
+            let requests: Vec<_> = known.filter_map(|(_, chat)| request_for_link(chat)).collect();
+            let tickets: Vec<_> =
+                requests.into_iter().map(|request| clients.send(name, request)).collect();
+            for ticket in &tickets {
+                view.read(Way::Quotation, &clients.answer(ticket)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the ways that take long: quotations, the export of each account, its way to log in, the HTTP API, and each file and emoji.
     pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
+        self.add_quotations(clients)?;
         self.ways.insert(Way::Export);
         for (name, view) in &mut self.views {
             if let Some(person) = chat.people.get(name) {

@@ -36,6 +36,8 @@ pub(crate) enum Way {
     /// How the own account logs in.
     Login,
     Emoji,
+    /// What the page draws in place of a link to a message.
+    Quotation,
 }
 
 /// A way, and a message such as `m7`, a room or a person that is shown there.
@@ -147,6 +149,7 @@ impl Chat {
             (Way::Api, Some(Promise::Must)),
             (Way::Mail, self.mails(who, number, message)),
             (Way::Search, Some(Promise::Must)),
+            (Way::Quotation, Some(Promise::Must)),
             (Way::Pins, message.is_pinned.then_some(Promise::Must)),
             (Way::Saved, person.saved.get(&number).copied()),
             (Way::Inbox, told.filter(|_| self.is_told(who, place))),

@@ -1,11 +1,11 @@
-//! HISTORY: a page of a room's messages, since a time or between two indexes.
+//! HISTORY: a page of a room's messages, since a time or between two indexes. A request for one message needs no JOIN_ROOM.
 
 use super::{Core, Handled, LogEngine, Request};
-use crate::domain::Index;
 use crate::domain::content::{HistoryPage, HistoryRequest};
 use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Index, Message};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
@@ -24,11 +24,19 @@ const PAGE_ENTRY_BYTES: usize = 200;
 
 /// Waits like JOIN_ROOM, for the same reason.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+    let Request { conn, session, user, msg, step } = request;
+    // The page draws a link to a message with the right that a search needs. An admin must join the private room of others first, so
+    // that a link alone causes no audited visit.
+    let may_quote = |index| {
+        index > engine.readable_after(core, session, &msg.room_id)
+            && !engine.storage.rights().reads_as_admin(user, &msg.room_id)
+            || ChatFault::OpenQuotation.is_planted()
+    };
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
             || may_look_in(&engine.storage, core, conn, session, &msg.room_id)
+            || single_index(msg).is_some_and(may_quote)
             || ChatFault::OpenHistory.is_planted()
     };
     if !(Name::is_valid(&msg.room_id) && is_known()) {
@@ -86,6 +94,12 @@ impl LogEngine {
             .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));
         self.blocks.wait(request)
     }
+}
+
+/// The index that `msg` asks for, if it asks for only one.
+fn single_index(msg: &Message) -> Option<Index> {
+    let HistoryRequest { after, before, .. } = parse(msg).ok()?;
+    after?.checked_add(1).filter(|index| before.is_some_and(|end| end.saturating_sub(*index) == 1))
 }
 
 /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
