@@ -150,21 +150,31 @@ export class Timeline {
     const [from, to] = [this.#from, this.#to];
     if (above < near && from > 0) {
       this.#from = Math.max(0, from - CHUNK);
-      this.#to = Math.min(to, this.#from + DRAWN_MAX);
+      // Removing a message below moves all others, and the browser paints them again. So many are removed at once.
+      if (to - this.#from > DRAWN_MAX) this.#to = Math.min(this.#firstBelow(near), this.#from + DRAWN_MAX);
     } else if (below < near && to < room.messages.length) {
       this.#to = Math.min(room.messages.length, to + CHUNK);
       this.#from = Math.max(from, this.#to - DRAWN_MAX);
     }
     this.#follows = !room.isExcerpt && (this.#to === room.messages.length || (this.#follows && this.#to === to));
-    if (from !== this.#from || to !== this.#to) this.draw();
+    if (from !== this.#from || to !== this.#to) this.draw(true);
     const isNeeded = this.#isLow ? above < near && this.#from === 0 : this.#from < AHEAD;
     if (isNeeded && !room.isComplete && !room.isLoading) this.hooks.older();
     if (room.hasNewer && !room.isLoading && below < 2 * near && this.#to > room.messages.length - AHEAD) this.hooks.newer();
     if (this.isAtEnd !== isAtEnd) this.hooks.moved();
   }
 
-  // Updates the drawn messages.
-  draw() {
+  // Where in the room's messages the drawn ones begin that are further than `distance` below the screen, with one screen to spare.
+  #firstBelow(distance) {
+    const { bottom, height } = this.scroller.getBoundingClientRect();
+    const isFar = (at) => this.#elements.get(this.room.messages[at]?.key)?.getBoundingClientRect().top > bottom + distance + height;
+    let first = this.#to;
+    while (isFar(first - 1)) first -= 1;
+    return first;
+  }
+
+  // Updates the drawn messages. If only the window has moved, those that stay are current already.
+  draw(hasOnlyMoved = false) {
     const { room, scroller } = this;
     if (!room) return;
     if (areLabelsOutdated()) calendar += 1;
@@ -176,7 +186,7 @@ export class Timeline {
       if (isAtEnd) this.#from = Math.max(this.#from, Math.min(this.#to - DRAWN_MAX, unseen < 0 ? Infinity : unseen));
     }
     if (unseen >= 0 && this.#to > this.#from + DRAWN_MAX) [this.#to, this.#follows] = [this.#from + DRAWN_MAX, false];
-    const nodes = this.#nodes();
+    const nodes = this.#nodes(hasOnlyMoved);
     const anchor = isAtEnd ? null : this.#anchor(new Set(nodes));
     place(this.list, nodes);
     this.#showTools(nodes);
@@ -225,7 +235,7 @@ export class Timeline {
     return node ? { node, top: node.getBoundingClientRect().top } : null;
   }
 
-  #nodes() {
+  #nodes(hasOnlyMoved) {
     const { room } = this;
     const nodes = [];
     const used = new Map();
@@ -244,14 +254,16 @@ export class Timeline {
       const isTarget = this.#isTarget(message);
       const isFirst =
         isNewDay || isNew || isTarget || isFirstReply || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
-      const node = this.#elements.get(message.key) ?? this.#build(message);
+      const drawn = this.#elements.get(message.key);
+      const node = drawn ?? this.#build(message);
       used.set(message.key, node);
+      nodes.push(node);
+      if (drawn && hasOnlyMoved) return;
       node.classList.toggle("first", isFirst);
       node.classList.toggle("target", isTarget);
       // The line with the day may be far above.
       if (isTarget) node.querySelector("time").dataset.day = dayName(message.at);
       this.#views.get(node).update(message, room);
-      nodes.push(node);
     };
     if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", `This is where ${room.title} begins.`);
     for (let at = this.#from; at < this.#to; at += 1) add(room.messages[at], room.messages[at - 1]);

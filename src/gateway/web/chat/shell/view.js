@@ -48,6 +48,7 @@ function showTalk() {
   showComposer();
   showStanding(present);
   $("waits").hidden = !present.waitsFor || present.isArchived;
+  $("talk").classList.toggle("waiting", !$("waits").hidden);
   write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. What you write is kept, and is delivered when that site is back.` : "");
   $("empty").hidden = $("composer").hidden || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
   $("to-end").hidden = timeline.isAtEnd || present.held !== undefined;
@@ -64,6 +65,7 @@ function showPlaces(inboxBadge, rooms) {
   write("inbox-count", inboxBadge);
   $("show-inbox").classList.toggle("mentioned", inboxBadge !== "");
   $("show-inbox").classList.toggle("unread", rooms.some((room) => room.hasNews));
+  $("show-rooms").classList.toggle("news", rooms.some((room) => room.hasNews && room !== chat.present));
   $("help").classList.toggle("for-account", roster.isKept === true);
 }
 

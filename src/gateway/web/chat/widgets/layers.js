@@ -162,7 +162,8 @@ addEventListener("keydown", (event) => {
 
 /** Puts `layer` on top. Call it before the focus moves there. An open layer with the same node is replaced, and not hidden. @param {Layer} layer */
 export function openLayer(layer) {
-  const opener = document.activeElement;
+  // The buttons of a message leave with the focus, so the message stands for them.
+  const opener = document.activeElement?.closest(".message:has(> .tools:focus-within)") ?? document.activeElement;
   const isByKeyboard = opener?.matches(FIELDS) ? HAS_MOUSE.matches : opener !== document.body && pressed === null;
   stack = [...stack.filter(({ node }) => node !== layer.node), { ...layer, opener, isByKeyboard }];
   writeSoon();
