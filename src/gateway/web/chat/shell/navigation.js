@@ -99,7 +99,8 @@ export function openList(list) {
  * @param {string} id @param {number} [seq] @param {boolean} [isChosen] false if the page has picked the room
  */
 export function open(id, seq, isChosen = true) {
-  const isNewPlace = isChosen && (chat.present?.id !== id || mainList() !== undefined);
+  // Back must not lead into a room that the user has left: that would join it again.
+  const isNewPlace = isChosen && chat.rooms.has(chat.present?.id) && (chat.present?.id !== id || mainList() !== undefined);
   closeDrawer();
   threadPanel.close();
   if (listCovers() || chat.present?.id !== id) closeList();

@@ -54,8 +54,10 @@ function hashes() {
 }
 
 function write() {
-  writeHistory(hashes(), isNewVisit);
+  const isNew = isNewVisit;
+  // First, because Safari throws if the history changes too often.
   isNewVisit = isWriteDue = false;
+  writeHistory(hashes(), isNew);
 }
 
 // One step of the user may close and open several layers.
