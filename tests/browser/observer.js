@@ -71,8 +71,9 @@
   const release = (form) => {
     for (const field of form?.elements ?? []) typed.delete(field);
   };
-  on("submit", ({ target }) => release(target));
-  on("keydown", ({ key, target }) => key === "Enter" && release(target.form));
+  // These two run after the page, which may tidy the text while it sends it.
+  addEventListener("submit", ({ target }) => release(target));
+  addEventListener("keydown", ({ key, target, defaultPrevented }) => key === "Enter" && defaultPrevented && release(target.form));
   on("click", ({ target }) => {
     if (target.closest(".question .danger, form[name=timer] button")) typed.clear();
     if (target.closest(".editing button")) release(target.closest("form"));
