@@ -62,16 +62,18 @@ class Texts(Case):
         page.wait_for("[data-state=safe] .body", "done 👎 🎉👍 :tada: a::b::c :nothing: https://a.example/:tada:/")
 
         def pick(*keys):
-            page.js("window.picked = import('./chat/widgets/picker.js').then(({ pickEmoji }) => pickEmoji(document.querySelector('#field')))")
+            page.js("document.querySelector('#field').value = ''")
+            page.click("#composer [name=react]")
             page.wait_for(".picker h3", "Smileys")
             page.screenshot("picker")
             for selector, typed in keys:
                 page.type(selector, typed)
-            return page.js("return picked")
+            page.until("the picker is gone", lambda: not page.texts(".picker"))
+            return page.js("return document.querySelector('#field').value")
 
         self.assertEqual(pick((".picker select", DOWN * 3), (".picker input", "thumbs" + DOWN + RIGHT + ENTER)), "👎🏽")
         self.assertEqual(pick((".picker input", ENTER)), "👎🏽")
-        self.assertIsNone(pick((".picker input", "cat" + ESCAPE)))
+        self.assertEqual(pick((".picker input", "cat" + ESCAPE)), "")
         self.assertTrue(page.shows("#field:focus"))
 
     def test_the_page_weighs_less_than_170_kb(self):

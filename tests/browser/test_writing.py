@@ -33,14 +33,15 @@ def draft(page):
 
 class Commands(Case):
     def test_random_selections_and_pasted_html(self):
-        """ROUNDS=20000 formats more texts."""
+        """ROUNDS=5000 formats more texts."""
         page = self.browser(self.cluster(["127.0.0.1"]).url())
         checks, payloads = (Path(__file__).with_name(name).read_text() for name in ("editing.js", "payloads.txt"))
         modules = "Promise.all(['text', 'editing', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
         script = f"const check = {checks} return {modules}.then((modules) => check(...modules, ...arguments))"
         nothing = {"selections": [], "examples": [], "pastes": [], "attacks": []}
         self.maxDiff = None
-        page.call("/timeouts", {"script": 600_000})
+        self.addCleanup(page.call, "/timeouts", page.call("/timeouts"))
+        page.call("/timeouts", {"script": 120_000})
         page.js(WATCH)
         self.assertEqual(page.js(script, [], int(os.environ.get("ROUNDS", "400"))), nothing)
         self.assertEqual(page.js("return refused"), [])
