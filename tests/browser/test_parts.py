@@ -11,7 +11,7 @@ from tests.harness.browser import DIRECT, ENTER, PASSWORD, Case
 from tests.harness.servers import Client
 
 ESCAPE, RIGHT, DOWN = "\ue00c", "\ue014", "\ue015"
-ADMIN, ACCOUNT = "#show-admin", "#me"
+ADMIN = "#show-admin"
 NEW_PASSWORD = "another long phrase"
 
 
@@ -62,19 +62,21 @@ class Texts(Case):
         page.wait_for("[data-state=safe] .body", "done 👎 🎉👍 :tada: a::b::c :nothing: https://a.example/:tada:/")
 
         def pick(*keys):
-            page.js("window.picked = import('./chat/widgets/picker.js').then(({ pickEmoji }) => pickEmoji(document.querySelector('#field')))")
+            page.js("document.querySelector('#field').value = ''")
+            page.click("#composer [name=react]")
             page.wait_for(".picker h3", "Smileys")
             page.screenshot("picker")
             for selector, typed in keys:
                 page.type(selector, typed)
-            return page.js("return picked")
+            page.until("the picker is gone", lambda: not page.texts(".picker"))
+            return page.js("return document.querySelector('#field').value")
 
         self.assertEqual(pick((".picker select", DOWN * 3), (".picker input", "thumbs" + DOWN + RIGHT + ENTER)), "👎🏽")
         self.assertEqual(pick((".picker input", ENTER)), "👎🏽")
-        self.assertIsNone(pick((".picker input", "cat" + ESCAPE)))
+        self.assertEqual(pick((".picker input", "cat" + ESCAPE)), "")
         self.assertTrue(page.shows("#field:focus"))
 
-    def test_the_page_weighs_less_than_150_kb(self):
+    def test_the_page_weighs_less_than_170_kb(self):
         url = self.cluster(["127.0.0.1"]).url()
 
         def fetched(path):
@@ -88,7 +90,7 @@ class Texts(Case):
         # The service worker fetches all files at the first visit, also those of the dialogs.
         files = re.findall(r"\w+/chat/[\w./]+", gzip.decompress(fetched("service_worker.js")[0]).decode())
         self.assertEqual(sum(file.endswith("/bundle.js") for file in files), 1)
-        self.assertLess(sum(map(weight, ["", "service_worker.js", "manifest.webmanifest", *files])), 150_000)
+        self.assertLess(sum(map(weight, ["", "service_worker.js", "manifest.webmanifest", *files])), 170_000)
         for path in ["", "service_worker.js", *(file for file in files if file.endswith(("worker.js", ".svg")))]:
             self.assertIn("default-src 'none'", fetched(path)[1]["Content-Security-Policy"])
 
@@ -179,9 +181,12 @@ class Dialogs(Case):
     def test_a_user_ends_a_login_and_changes_the_password(self):
         page, other = self.page, self.browser(self.servers.url())
         other.log_in("alice", PASSWORD)
-        page.click(ACCOUNT)
-        fill(page, "display-name", display="Alice Ångström")
-        outcome(page, "display-name", "saved")
+        page.own_menu("#show-profile")
+        fill(page, "profile", display="Alice Ångström")
+        outcome(page, "profile", "saved")
+        page.click(".sheet [title=Close]")
+        page.own_menu("#show-logins")
+        page.wait_for(".devices")
         self.assertEqual(self.client("alice", PASSWORD).ask("PEOPLE")["content"]["people"][0]["display_name"], "Alice Ångström")
         page.screenshot("account")
         self.assertEqual(len([name for name in page.texts(".devices bdi") if name.endswith(" on Linux")]), 2)

@@ -144,6 +144,25 @@ class Browser:
     def type(self, selector, keys):
         self.call(self.element(selector) + "/value", {"text": keys})
 
+    def press(self, keys):
+        """Presses `keys` wherever the focus is. Unlike `type`, it does not move the focus first."""
+        steps, held = [], []
+        for key in keys:
+            if key in (SHIFT, CONTROL, ALT):
+                held.append(key)
+                steps.append(("keyDown", key))
+            elif key == RELEASE:
+                steps += [("keyUp", held.pop()) for _ in range(len(held))]
+            else:
+                steps += [("keyDown", key), ("keyUp", key)]
+        self.call("/actions", {"actions": [{"type": "key", "id": "keys", "actions": [{"type": kind, "value": key} for kind, key in steps]}]})
+
+    def click_at(self, x, y):
+        """With the mouse, or on a phone with a finger."""
+        kind = "touch" if self.is_phone else "mouse"
+        steps = [{"type": "pointerMove", "x": x, "y": y, "duration": 0}, {"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0}]
+        self.call("/actions", {"actions": [{"type": "pointer", "id": kind, "parameters": {"pointerType": kind}, "actions": steps}]})
+
     def click(self, selector):
         def is_clicked():
             element = self.element(selector)
@@ -228,6 +247,17 @@ class Browser:
         self.until("the page is connected", lambda: self.shows("#chat") and self.texts("#server")[0].startswith("on "))
         return self.texts("#server")[0].removeprefix("on ")
 
+    def own_menu(self, item):
+        """Clicks `item` in the menu behind the user's name. The menu stays open after a switch."""
+        if self.is_phone and not self.js("return document.body.dataset.panel"):
+            self.click("#show-rooms")
+        self.click("#me")
+        self.click(item)
+
+    def search(self, keys):
+        self.press(CONTROL + "f" + RELEASE)
+        self.type("#search-field", keys)
+
     def say(self, text):
         self.type("#field", text + ENTER)
         self.wait_for("[data-state=safe] .body", text)
@@ -237,7 +267,7 @@ class Browser:
         self.call(f"/element/{next(iter(found.values()))}/value", {"text": str(file)})
 
     def messages(self):
-        return self.texts(".message .body")
+        return self.texts(".scroller .message .body")
 
     def label(self, room):
         return self.js("return document.querySelector(arguments[0])?.ariaLabel", f"#rooms a[href='#{room}']")

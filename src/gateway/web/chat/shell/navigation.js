@@ -1,11 +1,13 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
-import { closeList, listCovers, showList } from "../lists/side_panel.js";
+import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
 import { parse } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
-import { $, hasAttention } from "../widgets/dom.js";
+import { $, NARROW, hasAttention } from "../widgets/dom.js";
+import { confirmed, showDialog } from "../widgets/dialog.js";
+import { closeLayer, focusOn, isCovered, openLayer, setAddress } from "../widgets/layers.js";
 import { completeLink, Jump, explain, hashOf } from "../messages/jump.js";
 import { keepForUser } from "../model/memory.js";
 import { editLast, messageHooks, send } from "../messages/messaging.js";
@@ -19,6 +21,7 @@ import { act, ask, changed, chat, isModerator } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { ThreadPanel } from "../messages/thread_panel.js";
 import { Timeline } from "../messages/timeline.js";
+import { editTimer } from "../messages/timers.js";
 import { tellTyping } from "../messages/typing.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room */
@@ -64,30 +67,31 @@ export function titleOf(id) {
 }
 
 /** Whether the user sees the newest messages of `room`. @param {Room} room */
-export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !threadPanel.covers && !listCovers();
+export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !isCovered($("talk"));
 
-/** Slides a list over the messages, or away. @param {"rooms" | "members" | ""} name */
-export function showPanel(name) {
-  document.body.dataset.panel = document.body.dataset.panel === name ? "" : name;
+/** Slides a drawer over the messages. @param {"rooms" | "members"} name */
+export function openDrawer(name) {
+  const hide = () => {
+    delete document.body.dataset.panel;
+    changed();
+  };
+  openLayer({ node: $(`${name}-panel`), hide, covers: () => true, isLight: true });
+  document.body.dataset.panel = name;
 }
 
-/** Takes away the lists that lie over the messages. */
-export function uncover() {
-  showPanel("");
-  if (listCovers()) closeList();
+// In another layout, a drawer may be a column.
+for (const width of [NARROW, matchMedia("(max-width: 44rem)")]) width.addEventListener("change", closeDrawer);
+
+export function closeDrawer() {
+  for (const id of ["rooms-panel", "members-panel"]) closeLayer($(id));
 }
 
-/** Gives the side panel to `list`. @param {import("../lists/side_panel.js").List} list */
+/** @param {import("../lists/side_panel.js").List} list */
 export function openList(list) {
-  showPanel("");
+  closeDrawer();
   threadPanel.close();
-  if (search.isOpen) search.close();
+  search.close();
   showList(list);
-}
-
-export function leaveList() {
-  closeList();
-  $(matchMedia("(hover: hover)").matches ? "field" : "scroller").focus();
 }
 
 /**
@@ -95,19 +99,34 @@ export function leaveList() {
  * @param {string} id @param {number} [seq] @param {boolean} [isChosen] false if the page has picked the room
  */
 export function open(id, seq, isChosen = true) {
+  // Back must not lead into a room that the user has left: that would join it again.
+  const isNewPlace = isChosen && chat.rooms.has(chat.present?.id) && (chat.present?.id !== id || mainList() !== undefined);
+  closeDrawer();
+  threadPanel.close();
+  if (listCovers() || chat.present?.id !== id) closeList();
+  if (search.covers) search.close();
+  makePresent(id, seq, isChosen);
+  // A link to a message has to outlast a login that fails.
+  if (!$("chat").hidden) setAddress(hashOf(id, seq), isNewPlace);
+  if (isChosen) focusOn($("talk"));
+}
+
+/** The thread's room opens behind the list, where nothing counts as read. @param {string} id @param {number} root @param {number} [seq] the reply to show */
+export function openThreadBesideList(id, root, seq) {
+  makePresent(id, undefined, true);
+  setAddress(hashOf(id));
+  threadPanel.open(chat.present, root, seq);
+}
+
+function makePresent(id, seq, isChosen) {
   const { roster, rooms, session } = chat;
   const room = roster.enter(id);
   if (chat.present?.unread === 0) chat.present.newFrom = null;
   if (chat.present && chat.present !== room) roster.turnFrom(chat.present);
-  if (chat.present !== room && $("chat").dataset.list === "pins") closeList();
   chat.present = room;
   if (isChosen) room.staysUnread = false;
   roster.open(room, isChosen);
   keepForUser(session.name, { rooms: [...rooms.values()].filter((one) => !one.listing || !one.isConversation).map((one) => one.id), last: id });
-  // A link to a message has to outlast a login that fails.
-  if (!$("chat").hidden) showAddress(seq);
-  uncover();
-  threadPanel.close();
   showComposer();
   jump.end();
   if (seq) jump.to(room, seq);
@@ -135,7 +154,6 @@ export function openAnother() {
 export async function leaveRoom() {
   const { id, listing, isPrivate, isLocked, isVisited, title } = chat.present;
   if (isLocked && !isVisited && chat.session.hasMembers) {
-    const { confirmed } = await import("../widgets/dialog.js");
     if (!(await confirmed(`Leave ${isolated(title)}? You need an invitation to return.`, "Leave")) || chat.present.id !== id) return;
   }
   // A conversation is only hidden.
@@ -143,11 +161,6 @@ export async function leaveRoom() {
   if (losesFiles && !confirm("A message with a file is not sent yet. Leave the room, and discard it?")) return;
   chat.roster.leave(chat.present);
   openAnother();
-}
-
-function showAddress(seq) {
-  const hash = hashOf(chat.present.id, seq);
-  if (location.hash !== hash) history.replaceState(history.state, "", hash);
 }
 
 /** @param {{id: string, seq?: number, stamp?: number, isThread?: boolean}} link */
@@ -174,7 +187,7 @@ export function toEnd() {
   if (jump.excerpt) timeline.show(chat.present);
   jump.end();
   chat.present.staysUnread = false;
-  if (!threadPanel.thread) showAddress();
+  setAddress(hashOf(chat.present.id));
   timeline.toEnd();
   changed();
 }
@@ -213,16 +226,18 @@ export function showInvitation() {
 /** Takes the invitation to the open room back. @param {string} user */
 export async function uninvite(user) {
   const room = chat.present;
-  const { confirmed } = await import("../widgets/dialog.js");
   if (!(await confirmed(`Remove ${isolated(nameOf(user))} from ${room.title}?`, "Remove"))) return;
   await ask("INVITE", { user, remove: true }, room.id).catch(({ reason }) => warn(`Not removed: ${reason}.`));
   chat.roster.refresher.soon();
 }
 
-function grant(wish, user) {
+function grant(wish, user, words) {
   const { present, roster } = chat;
-  if (wish === "help") $("help").showModal();
+  if (wish === "help") showDialog($("help"));
   else if (!roster.isKept) warn(`/${wish} needs an account, on servers that keep its rooms.`);
+  else if (wish === "remind") editTimer({ text: words, isTyped: true });
+  else if (wish === "call" && $("start-call").hidden) warn("No call can be started here. An admin names the meeting service under “Administration”.");
+  else if (wish === "call") $("start-call").click();
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => warn(`Not invited: ${reason}.`));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
@@ -246,9 +261,9 @@ function obey(line, uploads) {
     lookUp(name);
     return false;
   }
-  const { text, to, type, content, wish, user, wrong } = parse(line);
+  const { text, to, type, content, wish, user, words, wrong } = parse(line);
   if (wrong) warn(wrong);
-  if (wish) grant(wish, user);
+  if (wish) grant(wish, user, words);
   if (type) act(chat.session.change(type, ["AWAY", "RENAME"].includes(type) ? undefined : chat.present.id, content));
   if (to) talkTo(to);
   if (!text) return !wrong;

@@ -1,0 +1,97 @@
+// The user's rooms in the sidebar.
+
+import { changed, chat } from "../model/state.js";
+import { keepForUser, ofUser, pairs } from "../model/memory.js";
+import { dress } from "../widgets/faces.js";
+import { $, element, icon, place } from "../widgets/dom.js";
+import { counted } from "../text/text.js";
+
+const links = new Map();
+let shownRoom = null;
+
+// The classes that give the name of a room its sign.
+export const kindOf = (room) => (room.isGroup ? "private group" : room.isNotes ? "private own" : room.isPrivate ? "private" : room.isLocked ? "locked" : "");
+
+// The titles of the headings under which the rooms without news are folded away.
+const foldedOf = (name) => ofUser(name).folded ?? [];
+
+// `add` is the button "+", which main.js connects.
+function heading(title, add) {
+  const fold = element("button", { type: "button" }, title, icon("down"));
+  fold.onclick = () => {
+    const { name } = chat.session;
+    const others = foldedOf(name).filter((one) => one !== title);
+    keepForUser(name, { folded: fold.ariaExpanded === "true" ? [...others, title] : others });
+    changed();
+  };
+  return element("li", { className: "section" }, element("h3", {}, fold), add ?? "");
+}
+
+const plus = (id, label) => element("button", { type: "button", id, title: label, aria: { label } }, icon("plus"));
+
+export const addRoom = plus("add-room", "Join or make a room");
+export const addConversation = plus("show-people", "Write to one or several people");
+const HEADINGS = [heading("Favourites"), heading("Rooms", addRoom), heading("Conversations", addConversation)];
+
+export function clearRooms() {
+  links.clear();
+  shownRoom = null;
+  $("rooms").replaceChildren();
+}
+
+export function showRooms(rooms, present) {
+  const parts = HEADINGS.map((one) => [one]);
+  const folded = foldedOf(present.me);
+  for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.textContent));
+  // That of a thread is under room/root.
+  const drafts = new Set([...pairs(ofUser(present.me).drafts).keys()].map((key) => key.split("/")[0]));
+  for (const room of rooms) {
+    if (!links.has(room.id)) {
+      const face = room.isPrivate ? [element("i", { className: "face" })] : [];
+      links.set(room.id, element("li", {}, element("a", { href: `#${room.id}` }, element("span"), ...face, icon("edit"), element("span", { className: "count" }))));
+    }
+    showRoom(links.get(room.id).firstChild, room, room === present, room !== present && drafts.has(room.id));
+    const part = parts[room.isFavourite ? 0 : 1 + room.isConversation];
+    part.push(links.get(room.id));
+    part.at(-1).hidden = room !== present && !room.hasNews && part[0].querySelector("button").ariaExpanded === "false";
+  }
+  HEADINGS[0].hidden = parts[0].length === 1;
+  HEADINGS[2].hidden = chat.session.design === "ring";
+  place($("rooms"), parts.flat());
+  if (present === shownRoom) return;
+  shownRoom = present;
+  links.get(present.id).scrollIntoView({ block: "nearest" });
+}
+
+function showRoom(link, room, isPresent, hasDraft) {
+  const { label, mentions } = room;
+  if (room.isPrivate) {
+    dress(link.children[1], room.name);
+    link.children[1].classList.toggle("online", chat.members.isOnline(room.name) || room.members.has(room.name));
+  }
+  const isMuted = room.notify === "nothing";
+  const [unread, replies] = isMuted ? [0, 0] : [room.unread, room.unreadReplies];
+  const says = [
+    label,
+    room.isLocked && "private",
+    room.isArchived && "archived",
+    room.waitsFor && `waits for the site ${room.waitsFor}`,
+    isMuted && "muted",
+    hasDraft && "draft",
+    unread && `${room.hasMoreUnread && !room.listing ? "at least " : ""}${unread} unread`,
+    mentions && counted(mentions, "mention"),
+    replies && counted(replies, "new reply").replace("replys", "replies"),
+  ].filter(Boolean).join(", ");
+  const state = `${says} ${kindOf(room)} ${isPresent}`;
+  if (link.dataset.state === state) return;
+  link.dataset.state = state;
+  link.className = kindOf(room);
+  link.classList.toggle("draft", hasDraft);
+  link.classList.toggle("muted", isMuted);
+  link.classList.toggle("unread", unread + replies + mentions > 0);
+  link.classList.toggle("mentioned", mentions > 0);
+  link.ariaCurrent = isPresent ? "page" : null;
+  link.firstChild.textContent = label;
+  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : room.waitsFor ? "waits" : ""));
+  link.ariaLabel = link.title = says;
+}
