@@ -106,7 +106,7 @@ class Dialogs(Case):
 
     def link(self):
         self.page.wait_for(".sheet [name=link]")
-        return self.page.js("return document.querySelector('[name=link]').value")
+        return self.page.js("return document.querySelector('input[name=link]').value")
 
     def test_an_admin_invites_a_person_and_manages_the_account(self):
         page = self.page

@@ -38,7 +38,7 @@ class WebhookDialogs(Case):
         fill(page, "webhook", sender="Alerts")
         page.wait_for(".sheet [name=link]")
         page.screenshot("webhook-address")
-        address = page.js("return document.querySelector('[name=link]').value")
+        address = page.js("return document.querySelector('input[name=link]').value")
         self.assertRegex(address, re.escape(team.servers.url()) + "hooks/alerts/rt-[0-9a-f]{32}$")
         path = address[address.index("/hooks/") :]
         self.assertEqual(team.post(path, json.dumps(ALERT)), (200, "ok"))

@@ -2,6 +2,7 @@
 
 import { knowsServers } from "../model/state.js";
 import { $, element, facts } from "../widgets/dom.js";
+import { isCovered } from "../widgets/layers.js";
 import { isAllStored } from "../model/memory.js";
 
 const NOTICE_MS = 7000;
@@ -13,6 +14,12 @@ function show(className, parts, ms) {
   $("notice").className = className;
   $("notice").replaceChildren(...parts);
   if (ms) timer = setTimeout(clearNotice, ms);
+}
+
+// Keeps the notice below the header of what the user sees: the room, or what has taken its place. Call it for each frame.
+export function placeNotice() {
+  const panel = ["talk", "side", "search", "thread"].map($).find((node) => !isCovered(node));
+  if (panel && panel !== $("notice").parentNode) panel.firstElementChild.after($("notice"));
 }
 
 export const clearNotice = () => show("", []);

@@ -11,6 +11,7 @@ import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { isLooking, jump, showComposer, threadPanel, timeline } from "./navigation.js";
 import { clearMemberList, drawMemberList } from "./member_list.js";
+import { placeNotice } from "./notice.js";
 import { drawOwnMenu } from "./own_menu.js";
 import { clearRooms, kindOf, showRooms } from "./room_list.js";
 import { people } from "../model/people.js";
@@ -99,6 +100,7 @@ export function refresh(inboxBadge) {
   showRooms(sorted, present);
   showTitle(mainList()?.title ?? present.title, sorted);
   showTalk();
+  placeNotice();
   showGreeting();
   drawList();
   drawQuoted();
