@@ -30,7 +30,8 @@ class Layers(Case):
 
     def test_back_closes_one_layer_asks_about_text_and_skips_closed_layers(self):
         page = self.page
-        page.click("#rooms a[href='#plans']")
+        page.press(CONTROL + "k" + RELEASE + "pla")
+        page.click("#finder-list button")
         page.press("/remind tea" + ENTER)
         page.wait_for("[name=timer]")
         page.call("/back", {})

@@ -108,18 +108,24 @@ const firstIn = (nodes, selector) => /** @type {HTMLElement | undefined} */ (nod
 /** @param {Element[]} nodes */
 const fieldIn = (nodes) => firstIn(nodes, `:is(${FIELDS}):read-write`);
 
+/** A dialog that closes gives the focus back to a field, but not the caret. Chromium then drops all letters. @param {HTMLElement | undefined} node */
+function focusAnew(node) {
+  if (node === document.activeElement) node.blur();
+  node?.focus({ preventScroll: true });
+}
+
 /** Moves the user to the field of `node`. On a phone the focus goes to its text instead, which the keyboard would hide. @param {HTMLElement} [node] */
 export function focusOn(node = visibleNodes()[0]) {
   for (const layer of stack) if (node === $("talk")) layer.isByKeyboard = false;
   if (hasDialog()) return;
-  ((HAS_MOUSE.matches && fieldIn([node])) || firstIn([node], "[tabindex]"))?.focus({ preventScroll: true });
+  focusAnew((HAS_MOUSE.matches && fieldIn([node])) || firstIn([node], "[tabindex]"));
 }
 
 /** A user of the keyboard returns to the control that has opened `layer`. @param {(typeof stack)[0]} layer */
 function returnFocus({ node, opener, isByKeyboard }) {
   const focused = document.activeElement;
   if (focused !== document.body && focused !== opener && !node.contains(focused)) return;
-  if (isByKeyboard && opener instanceof HTMLElement && isUsable(opener)) opener.focus({ preventScroll: true });
+  if ((isByKeyboard || hasDialog()) && opener instanceof HTMLElement && isUsable(opener)) focusAnew(opener);
   else focusOn();
 }
 
@@ -140,7 +146,8 @@ function leadToField(event, target) {
   }
   const nodes = visibleNodes();
   const field = fieldIn([...nodes.filter((node) => node.contains(target)), ...nodes]);
-  field?.focus();
+  focusAnew(field);
+  field?.scrollIntoView({ block: "nearest" });
   // The spaces between the user's words must not press the control either.
   if (!field) pressed = target;
   if (!field || event.key === "Enter") event.preventDefault();
