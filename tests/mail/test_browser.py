@@ -44,7 +44,7 @@ class Page(MailCase):
         page = self.browser("about:blank")
         choose(page, link_in(self.post.wait("bob", "invited")), PASSWORD)
         page.own_menu("#show-mail")
-        submit(page, "test-push", "press the bell")
+        submit(page, "test-push", "turn on Notifications")
         submit(page, "test-mail", "on its way")
         page.picture("mail-account")
         page.screenshot("mail-account")

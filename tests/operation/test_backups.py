@@ -21,8 +21,8 @@ class Folder(MachineCase):
         self.bot, self.key = Bot(self.chat, "bot"), ["--key-file", self.chat.key]
         self.bot.post(self.chat, "lobby", "first")
 
-    def listed(self):
-        return run("backups", "list", self.place, *self.key).stdout
+    def listed(self, code=0):
+        return run("backups", "list", self.place, *self.key, code=code).stdout
 
     def assert_fault_outlasts_a_restart(self, words):
         for _ in range(2):
@@ -85,7 +85,7 @@ class Folder(MachineCase):
         self.assertEqual([list(out.iterdir()), contents(self.place / "backups")], [[], sound])
         (file,) = self.place.glob("backups/*/files/*")
         file.write_bytes(b"cut")
-        self.assertIn("missing or incomplete", self.listed())
+        self.assertIn("missing or incomplete", self.listed(code=1))
         self.assertIn("all else is restored", run(*commands[0], *self.key, "--skip-damaged-files").stderr)
         self.chat.restart()
         until("the server has mended it", lambda: run(*commands[2], *self.key, code=None).returncode == 0)

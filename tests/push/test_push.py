@@ -107,7 +107,7 @@ class Push(unittest.TestCase):
         self.start(3)
         phone, other = self.service().device(), self.service().device()
         with self.client("bob") as bob, self.client("alice") as alice:
-            self.assertRaisesRegex(AssertionError, "press the bell", bob.ask, "PUSH", content={"kind": "test"})
+            self.assertRaisesRegex(AssertionError, "turn on Notifications", bob.ask, "PUSH", content={"kind": "test"})
             phone.subscribe(bob)
             other.subscribe(alice)
             alice.say("@bob hello")

@@ -99,7 +99,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
             if engine.storage.pushes.of(request.user).next().is_none() {
                 return Err(
-                    refused("none of your devices gets pushes; press the bell first").into()
+                    refused("none of your devices gets pushes; turn on Notifications first").into()
                 );
             }
             PushEntry::Test

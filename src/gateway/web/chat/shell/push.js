@@ -31,8 +31,8 @@ export async function endPush() {
 }
 
 /**
- * Makes the subscription follow the bell. Call it after each connection, too: the login may be new, or the browser's subscription.
- * @param {boolean} [isAsked] whether the user has just pressed the bell, and is told of a failure
+ * Makes the subscription follow the switch "Notifications". Call it after each connection, too: the login may be new, or the browser's subscription.
+ * @param {boolean} [isAsked] whether the user has just used that switch, and is told of a failure
  */
 export async function keepPush(isAsked = false) {
   if (!isNotifying()) return endPush();
