@@ -59,7 +59,7 @@ impl Report {
             }
             ImportItem::Change(TeamChange::Group { .. }) => self.added.groups += 1,
             ImportItem::Change(TeamChange::Meeting { url }) => {
-                self.of_team.add("meeting service", url)
+                self.of_team.add("meeting service", url);
             }
             ImportItem::Team(name) => self.of_team.add("name", name),
             _ => {}

@@ -1,5 +1,7 @@
 """Focus, layers, the browser's history, and the reading position. test_random_user.py tries the same in any order."""
 
+import signal
+
 from tests.browser.test_catching_up import post
 from tests.browser.test_parts import agree
 from tests.browser.test_search import IS_IN_VIEW, say_all
@@ -15,7 +17,7 @@ SIGNALS = """
 
 class Layers(Case):
     def setUp(self):
-        servers = self.cluster(["127.0.0.1"])
+        servers = self.servers = self.cluster(["127.0.0.1"])
         servers.add_user("ann", PASSWORD)
         self.bob = self.enterContext(Client(servers.servers[0], "bob", rooms=("lobby", "plans")))
         with Client(servers.servers[0], "ann", PASSWORD, ("lobby", "plans")) as ann:
@@ -61,6 +63,36 @@ class Layers(Case):
         self.assertFalse(page.shows("#members-panel"))
         page.click("#show-members")
         page.wait_for("#here", "ann")
+
+    def draft(self):
+        return self.page.js("return document.querySelector('#field').value")
+
+    def test_words_for_a_private_room_reach_no_other_one_after_a_removal(self):
+        page = self.page
+        self.servers.add_user("boss", PASSWORD)
+        boss = self.enterContext(Client(self.servers.servers[0], "boss", PASSWORD))
+        boss.ask("CREATE", room_id="secret", content={"members": ["ann"]})
+        boss.ask("JOIN_ROOM", room_id="secret")
+        boss.say("the zebra", "secret")
+        page.click("#rooms a[href='#secret']")
+        page.wait_for("#messages", "the zebra")
+        page.press(CONTROL + "f" + RELEASE + "zebra")
+        page.until("it is found", lambda: page.press(ENTER) or page.shows("#results .jump"))
+        page.click("#field")
+        page.press("layoffs: ")
+        boss.ask("INVITE", room_id="secret", content={"user": "ann", "remove": True})
+        self.expect_address("#ann+ann")
+        page.press("in May")
+        self.assertEqual((self.draft(), page.js("return document.querySelector('#results').textContent")), ("layoffs: in May", ""))
+
+    def test_letters_after_enter_in_the_finder_make_no_room(self):
+        page, [server] = self.page, self.servers.servers
+        page.press(CONTROL + "k" + RELEASE)
+        server.pause()
+        page.press("plans" + ENTER + "hello")
+        server.process.send_signal(signal.SIGCONT)
+        self.expect_address("#plans")
+        page.until("the letters are in the room", lambda: self.draft() == "hello")
 
     def test_what_arrives_behind_a_list_is_not_skipped_and_a_mention_sounds(self):
         page = self.page

@@ -52,9 +52,10 @@ pub(super) fn plan(
     connect: &ConnectArgs,
 ) -> Result<(Plan, bool), StartError> {
     let servers = Servers::find(connect)?;
-    let statuses = Vec::from_iter(
-        servers_of_chat(&servers, named_cluster(connect))?.into_iter().map(|(status, _)| status),
-    );
+    let statuses: Vec<_> = servers_of_chat(&servers, named_cluster(connect))?
+        .into_iter()
+        .map(|(status, _)| status)
+        .collect();
     let mut originals = statuses.iter().filter_map(|status| status.operation.original.as_ref());
     let original = originals.find(|original| chat.is_none_or(|id| id == original.cluster));
     let (mut plan, name) =

@@ -48,6 +48,7 @@ pub struct People {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Person {
     /// The user name.
     pub name: String,

@@ -86,9 +86,10 @@ function start(slot, password) {
 }
 
 function onGone(id) {
+  search.forget(id);
   if (id !== chat.present.id) return;
   if (chat.present.listing?.followed) warn(`You are no longer in ${chat.present.title}.`);
-  go.openAnother();
+  go.replaceLostRoom();
 }
 
 // Any other address keeps the open room.
@@ -284,7 +285,12 @@ function onEvent(event) {
 
 // ---------------------------------------------------------------- buttons and keys
 
-const finder = new Finder({ open, makePrivate: go.makePrivateRoom, choosePeople: go.showPeople, ask: (next) => act(chat.session.put(questions.status(undefined, next))) });
+function openFound(id, typedAhead) {
+  open(id);
+  if (typedAhead) composer.append(typedAhead);
+}
+
+const finder = new Finder({ open: openFound, makePrivate: go.makePrivateRoom, choosePeople: go.showPeople, ask: (next) => act(chat.session.put(questions.status(undefined, next))) });
 const outage = new Outage();
 const reach = new Reach(() => chat.session && act(chat.session.put(questions.servers())));
 const entrance = new Entrance({ start, show: showSoon, stop, warn });

@@ -89,6 +89,11 @@ pub(crate) enum Turn {
     Move(Subject, String),
 }
 
+/// The record of a site until that site has sent its own.
+fn first_record((name, site): (String, Site)) -> Arc<Record> {
+    Record { home: name, version: 1, value: Value::Site(site), ..Record::default() }.into()
+}
+
 impl Publisher<'_> {
     pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<String>) {
         self.sites.directory.own.clone_from(&own);
@@ -113,6 +118,14 @@ impl Publisher<'_> {
             self.publish(subject, Value::Granted);
         }
         self.begin(Standing::Linked);
+    }
+
+    /// The same for a cluster that was the first site after its entry `last`, and has used the later indexes for other messages.
+    fn found_again(&mut self, first: (String, Site), rooms: Vec<String>, last: Index) {
+        let index = self.now.index.min(last.saturating_add(1));
+        self.sites.has_rules_0_5 = true;
+        self.sites.begin_epoch(Now { index, ..self.now }, self.now.ms);
+        self.found(first, rooms);
     }
 
     pub(super) fn note_removed_site(&mut self, name: &str) {
@@ -189,21 +202,8 @@ impl ReplicatedStorage {
             (Turn::Rejoin { first, other, rooms, last }, _)
                 if self.sites.is_empty() && self.now.has_rules(V0_6) =>
             {
-                // The original has used the later indexes for other messages.
-                self.sites.has_rules_0_5 = true;
-                self.sites.begin_epoch(
-                    Now { index: self.now.index.min(last.saturating_add(1)), ..self.now },
-                    self.now.ms,
-                );
-                self.publisher().found(*first, rooms);
-                let (name, site) = *other;
-                let record = Record {
-                    home: name.clone(),
-                    version: 1,
-                    value: Value::Site(site),
-                    ..Record::default()
-                };
-                self.take_record(&Class::Site.of(&name), &record.into());
+                self.publisher().found_again(*first, rooms, last);
+                self.take_record(&Class::Site.of(&other.0), &first_record(*other));
                 self.publisher().begin(Standing::CatchingUp);
                 self.trail.note_always(audit::Record::new(RESUMED, "", ""));
             }
@@ -257,11 +257,8 @@ impl ReplicatedStorage {
             _ if known.is_some() => "that cluster is a site under another name",
             _ if directory.names().count() >= SITES_MAX => "a chat has at most 1,000 sites",
             Some(own) if self.stamps().version(&subject) == 0 => {
-                let value = Value::Site(Site { chat: own.chat, since_ms: self.now.ms, ..site });
-                self.take_record(
-                    &subject,
-                    &Record { home: name.into(), version: 1, value, ..Record::default() }.into(),
-                );
+                let site = Site { chat: own.chat, since_ms: self.now.ms, ..site };
+                self.take_record(&subject, &first_record((name.into(), site)));
                 self.trail.note_always(audit::Record::new(
                     format!("linked the site {name}"),
                     "",

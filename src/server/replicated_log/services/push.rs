@@ -98,9 +98,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         Push::Test => {
             must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
             if engine.storage.pushes.of(request.user).next().is_none() {
-                return Err(
-                    refused("none of your devices gets pushes; turn on Notifications first").into()
-                );
+                return Err(refused(
+                    "none of your devices gets pushes; turn on Notifications first",
+                )
+                .into());
             }
             PushEntry::Test
         }

@@ -68,6 +68,7 @@ export class Composer {
     this.uploads = new Uploads(form);
     this.#formatting = new Formatting(field);
     const previewButton = tool("preview", "Preview", () => {
+      this.#formatting.endTyping();
       this.#preview.hidden = !this.#preview.hidden;
       previewButton.ariaPressed = String(!this.#preview.hidden);
       this.#draw();
@@ -86,6 +87,11 @@ export class Composer {
       if (!this.#edit && /^[^/]/.test(field.value)) hooks.types();
     };
     field.onkeydown = (event) => this.#onKey(event);
+    // Unlike a draft, an edit is not stored.
+    addEventListener("beforeunload", (event) => {
+      this.#keepEdit();
+      if ([...this.#edits.values()].some((edit) => edit && edit[0] !== edit[1].original)) event.preventDefault();
+    });
     suggest(field, emojiNames, userNames, roomTitles, commandNames);
   }
 
@@ -125,7 +131,12 @@ export class Composer {
 
   // Adds the link to a message to the text, on a line of its own.
   quote(link) {
-    const text = `${this.field.value.trimEnd()}\n${link}\n`.replace(/^\n/, "");
+    this.append(`${link}\n`);
+  }
+
+  // Adds `words` to the text, on a line of their own.
+  append(words) {
+    const text = [this.field.value.trimEnd(), words].filter(Boolean).join("\n");
     this.#formatting.show({ text, from: text.length, to: text.length });
   }
 

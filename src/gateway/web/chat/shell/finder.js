@@ -37,19 +37,28 @@ export class Finder {
   #next;
   #searching;
   #isMaking = false;
+  // The text at which the user has pressed Enter, while that waits for the servers. Further letters are meant for the room.
+  #submitted;
 
-  // `hooks`: open(room) enters a room, and makePrivate(title) begins a private one. choosePeople() begins a group.
+  // `hooks`: open(room, typedAhead) enters a room, and makePrivate(title) begins a private one. choosePeople() begins a group.
   // ask(after) requests the rooms of a server without a directory.
   constructor(hooks) {
     Object.assign(this, { dialog: $("finder"), field: $("finder-field"), list: $("finder-list"), hooks });
-    this.field.oninput = () => this.#search();
+    this.field.oninput = () => {
+      if (this.#submitted !== undefined && this.field.value.startsWith(this.#submitted)) return;
+      this.#submitted = undefined;
+      this.#search();
+    };
     $("finder-more").onclick = () => this.#search(this.#most + PAGE, this.#next);
     $("finder-several").onclick = () => this.#leave("choosePeople");
     $("finder-form").onsubmit = async (event) => {
       event.preventDefault();
+      if (this.#submitted !== undefined) return;
+      this.#submitted = this.field.value;
       // Enter must not make a room that the servers are about to find.
       if (chat.session.isOnline) await this.#searching;
-      if (this.dialog.open) this.list.querySelector("button")?.click();
+      if (this.dialog.open && this.#submitted !== undefined) this.list.querySelector("button")?.click();
+      if (!this.#isMaking) this.#submitted = undefined;
     };
     this.dialog.onkeydown = (event) => walk(event, [this.field, ...this.dialog.querySelectorAll("button:not([hidden])")]);
   }
@@ -57,7 +66,7 @@ export class Finder {
   show() {
     this.#rooms.clear();
     this.#nodes.clear();
-    this.#isMaking = false;
+    [this.#isMaking, this.#submitted] = [false, undefined];
     for (const { id, listing } of chat.rooms.values()) this.#add({ ...listing, room_id: id });
     this.field.value = "";
     showDialog(this.dialog);
@@ -85,7 +94,7 @@ export class Finder {
   }
 
   get #words() {
-    return this.field.value.trim().replace(/^[#@]/, "");
+    return (this.#submitted ?? this.field.value).trim().replace(/^[#@]/, "");
   }
 
   #search(most = PAGE, after = undefined) {
@@ -128,8 +137,9 @@ export class Finder {
   }
 
   #leave(hook, room) {
+    const typedAhead = this.#submitted === undefined ? "" : this.field.value.slice(this.#submitted.length);
     this.dialog.close();
-    this.hooks[hook](room);
+    this.hooks[hook](room, typedAhead);
   }
 
   // The dialog stays until the room exists. Otherwise the user's next words would go to the former room.
@@ -142,7 +152,7 @@ export class Finder {
     } catch ({ reason }) {
       $("finder-error").textContent = `The room was not made: ${reason}.`;
     }
-    this.#isMaking = false;
+    [this.#isMaking, this.#submitted] = [false, undefined];
   }
 
   // A row stays the same element, so that an answer takes neither the focus nor a click from it.

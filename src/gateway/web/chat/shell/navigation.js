@@ -151,6 +151,23 @@ export function openAnother() {
   else talkTo(chat.session.name);
 }
 
+// A user who has typed a letter within this time may be in the middle of a thought.
+const WRITING_MS = 10_000;
+let typedAt = -Infinity;
+addEventListener("input", ({ target }) => {
+  if (target.matches("textarea") && /^[^/]/.test(target.value)) typedAt = performance.now();
+});
+
+/** The user has lost the open room. Words for a private room must not reach another one, so a user who is writing goes on in the own notes. */
+export function replaceLostRoom() {
+  const draft = [composer.field, threadPanel.composer.field].map(({ value }) => value).filter(Boolean).join("\n");
+  if (!chat.present.isLocked || (draft === "" && performance.now() > typedAt + WRITING_MS)) openAnother();
+  else {
+    talkTo(chat.session.name);
+    composer.append(draft);
+  }
+}
+
 export async function leaveRoom() {
   const { id, listing, isPrivate, isLocked, isVisited, title } = chat.present;
   if (isLocked && !isVisited && chat.session.hasMembers) {

@@ -83,6 +83,11 @@ export class Search {
     if (this.#results.delete(seq)) this.#draw();
   }
 
+  // The user may no longer read `id`.
+  forget(id) {
+    for (const [seq, { room }] of this.#results) if (room === id) this.remove(seq);
+  }
+
   // Asks again for the results in rooms that the user has not joined, and removes those that are gone.
   async recheck() {
     if (!this.isOpen || this.#isAsking) return;

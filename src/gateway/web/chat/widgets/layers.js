@@ -157,6 +157,13 @@ addEventListener("pointerdown", ({ target }) => {
   pressed = target instanceof Element ? target : null;
 }, { capture: true });
 
+// A player that has the focus keeps all keys to itself. A user of the keyboard wants that, and a user of the mouse does not.
+for (const type of ["play", "pause", "seeked", "volumechange"]) {
+  addEventListener(type, ({ target }) => {
+    if (target instanceof HTMLMediaElement && target === document.activeElement && target.matches(":hover")) target.blur();
+  }, { capture: true });
+}
+
 // It listens on the window, so that a field or a list of suggestions can take a key first.
 addEventListener("keydown", (event) => {
   const { key, target } = event;

@@ -73,7 +73,7 @@ impl FileService<'_> {
         })?;
         let addresses = self.look(|_, core| {
             let others = core.servers.values().map(|server| &server.address);
-            serde_json::to_vec(&Vec::from_iter(others.chain([&core.config.address])))
+            serde_json::to_vec(&others.chain([&core.config.address]).collect::<Vec<_>>())
         })?;
         let put = |name, bytes: &[u8]| {
             Folder(data.join(COPY)).put(name, bytes.len() as u64, &mut &*bytes)
