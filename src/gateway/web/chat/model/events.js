@@ -8,7 +8,7 @@ import { topicOf, wordsOf } from "../messages/commands.js";
 import { explain } from "../messages/jump.js";
 import { noteDeletion } from "../messages/linked.js";
 import { changeUnsent } from "../messages/messaging.js";
-import { isLooking, jump, open, openAnother, search, threadPanel, timeline, titleOf } from "../shell/navigation.js";
+import { isLooking, jump, open, replaceLostRoom, search, threadPanel, timeline, titleOf } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
 import { nameOf, people } from "./people.js";
 import * as questions from "../session/questions.js";
@@ -49,8 +49,9 @@ function onClosed({ room, code, reason, isKicked }) {
   const sentence = isShutOut ? `You are no longer in ${known.title}. It is only for those who are invited.` : `${known?.title ?? titleOf(room)}: ${reason}`;
   // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
   if (!wasJumping) setTimeout(warn, 0, sentence);
+  search.forget(room);
   if (chat.present.id !== room) return;
-  openAnother();
+  replaceLostRoom();
   if (wasJumping) explain(`This message is in ${titleOf(room)}, which you cannot open: ${reason}.`);
 }
 

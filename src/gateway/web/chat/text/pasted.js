@@ -99,6 +99,8 @@ class Writer {
     if (code.includes("\n") && !context.isOneLine) this.#block(this.#fenced(code, node), outer);
     else if (url && node.textContent?.trim()) this.#link(node.textContent, url, context);
     else if (node.matches("br")) this.endLine(context, true);
+    // Without a sign, 10³ would become 103.
+    else if (node.matches("sup") && !node.querySelector("a")) this.#text(`^${node.textContent}`, context);
     else if (node.matches("img")) this.#text(/^(:[\w+\-]+:|\p{RGI_Emoji})$/v.exec(node.getAttribute("alt") ?? "")?.[0] ?? "", context);
     else if (node instanceof HTMLTableElement && this.#isGrid(node) && !context.isOneLine) this.#block(this.#table(node), outer);
     else if (node.matches(BLOCKS)) this.#paragraph(node, outer, context);
