@@ -16,7 +16,7 @@ PROCESS_TESTS = 3
 # The stages of `make test-all`, of which STAGES_AT_ONCE run side by side. The long ones begin early, and stages that compute
 # alternate with stages that wait.
 SUITES_ALL = test course-test test-browser operation-test model-test workspace-test sites-test slow-unit-test test-api
-SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test push-test
+SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test bots-test push-test
 STAGES_AT_ONCE = 3
 # Makes a stage use the build of `make build-tests`. The tests of the textbooks are then a part of `make workspace-test`.
 SHARED_BUILD = BUILD=true FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true
@@ -29,7 +29,7 @@ SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
 .PHONY: list-stages test-long slow-unit-test process-test workspace-test
-.PHONY: acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
+.PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
@@ -93,6 +93,9 @@ operation-test: build ## test init, join, backups, the audit trail, and files in
 
 acme-test: build ## order and renew certificates, in a network namespace without a way out (Debian's pebble and iproute2)
 	unshare --map-root-user --net --mount $(UNITTEST) tests/acme
+
+bots-test: build ## Slack's SDKs and Alertmanager against three servers, in a network namespace without a way out (pip install slack_bolt openapi-python-client)
+	unshare --map-root-user --net --mount $(UNITTEST) tests/bots
 
 minio-test: build ## files in MinIO, with HTTPS, a region, a session token and a virtual host (minio, of conda-forge's minio-server)
 	MINIO=1 $(OPERATION) -k WithMinio

@@ -78,7 +78,8 @@
         feature = "push",
         feature = "ring",
         feature = "s3",
-        feature = "search"
+        feature = "search",
+        feature = "slack"
     )),
     allow(dead_code, unused_variables, reason = "what only the part that is left out uses")
 )]

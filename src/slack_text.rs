@@ -19,6 +19,8 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
+#[cfg(feature = "slack")]
+pub(crate) use self::emoji::slack_name;
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};

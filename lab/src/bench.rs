@@ -58,6 +58,7 @@ use roundtable::error::StartError;
 use roundtable::server::Design;
 
 mod bare;
+mod bots;
 mod chat;
 mod crowd;
 mod dialect;

@@ -118,6 +118,7 @@ mod simulated {
         finds("OpenLists", "--on raft", "directory shows too much");
         finds("OpenExport", "--on raft", "export shows too much");
         finds("OpenQuotation", "--on raft --seed 2", "quotation shows too much");
+        finds("OpenEvents", "--on raft --seed 2", "events shows too much");
     }
 
     #[test]

@@ -79,6 +79,7 @@ const HELP: &str = "\
 /later TIME TEXT       send a message to this room at that time
 /timers [CHANGE]       list both, or change one: cancel ID, move ID TIME, edit ID TEXT
 /groups [CHANGE]       list named groups such as @support; for an admin: set GROUP NAME…, remove GROUP
+/commands [CHANGE]     list the commands of bots; for an admin: set NAME BOT [HINT], remove NAME
 /call                  post the link to a new call
 /mentions [more]       show your mentions, replies and invitations, or older ones
 /mute                  be told only of @your-name in this room; /unmute ends that
@@ -100,7 +101,8 @@ const HELP: &str = "\
 //TEXT                 send /TEXT";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
-const WITH_LOG: [&str; 39] = [
+const WITH_LOG: [&str; 40] = [
+    "/commands",
     "/remind",
     "/later",
     "/timers",
@@ -266,6 +268,15 @@ mod tests {
         for wrong in ["", "m", "24:00", "10:60", "10:30:1", "1x", "-1m", "99999999999999999d", "5é"]
         {
             assert_eq!(Since::parse(wrong), None, "{wrong:?}");
+        }
+    }
+
+    #[test]
+    fn no_bot_can_have_a_command_of_the_terminal() {
+        let reserved: Vec<_> = crate::domain::content::bots::BUILT_IN_COMMANDS.split(' ').collect();
+        let named = HELP.split_whitespace().filter_map(|word| word.strip_prefix('/'));
+        for name in named.filter(|name| name.bytes().all(|byte| byte.is_ascii_lowercase())) {
+            assert!(reserved.contains(&name), "/{name}");
         }
     }
 

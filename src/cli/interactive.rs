@@ -5,6 +5,7 @@
 //!   printer thread:  events ──▶ Window ──▶ Screen, above the line that is being typed
 //! ```
 
+mod bots;
 #[cfg(feature = "web")]
 mod files;
 mod later;

@@ -366,7 +366,7 @@ impl Window {
             return mentions;
         }
         let all: Vec<String> = match (command, start) {
-            (Some(_), 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
+            (Some(_), 0) => self.command_words(),
             _ if begun.starts_with('@') => people.map(|name| format!("@{name} ")).collect(),
             (Some("join" | "leave" | "who"), _) => {
                 let rooms = self.rooms.iter().chain(&self.listed).chain(&self.account.background);

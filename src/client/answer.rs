@@ -3,6 +3,8 @@
 use serde::de::DeserializeOwned;
 
 use super::event::{ClientEvent, Delivery};
+use crate::domain::content::bots::{BotCommands, CommandStep};
+use crate::domain::content::home::HomeAnswer;
 use crate::domain::content::reach::Reach;
 use crate::domain::content::{
     Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
@@ -18,6 +20,11 @@ pub(crate) enum Notice {
     Typing {
         room: String,
         name: String,
+    },
+    /// The private reply of a bot to a slash command.
+    CommandReply {
+        bot: String,
+        text: String,
     },
     RoomsChanged,
     PeopleChanged,
@@ -49,6 +56,8 @@ pub(crate) enum Answer {
     Path(Reply<FilePath>),
     /// Whom the mentions of a text notify.
     Reach(Reply<Reach>),
+    /// The slash commands of bots.
+    Commands(Reply<BotCommands>),
     /// The caller has waited for the reply, and has it.
     Awaited,
     /// A request of another type.
@@ -67,6 +76,9 @@ impl ClientEvent {
             }),
             Kind::Typing => {
                 Notice::Typing { room: msg.room_id.clone(), name: msg.sender_id.clone() }
+            }
+            Kind::Command if let Ok(CommandStep::Reply { text, .. }) = msg.content.parse() => {
+                Notice::CommandReply { bot: msg.sender_id.clone(), text }
             }
             Kind::Rooms => Notice::RoomsChanged,
             Kind::People => Notice::PeopleChanged,
@@ -92,6 +104,7 @@ impl ClientEvent {
                 reply.map(|ack| ack.room_id.clone()),
             ),
             Kind::Resolve if !room.is_empty() => Answer::Reach(reply.map(content)),
+            Kind::Home => Answer::Commands(reply.map(|msg| content::<HomeAnswer>(msg).commands)),
             Kind::Upload | Kind::Download => Answer::Path(reply.map(content)),
             kind => Answer::Done(kind, reply.map(drop)),
         };

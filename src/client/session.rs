@@ -281,7 +281,7 @@ impl Session {
         self.resume = None;
         self.silence = None;
         self.outstanding.lost();
-        self.passed.lost();
+        events.extend(self.passed.lost());
         self.rooms.values_mut().for_each(RoomView::lost);
         self.requests.retain(|id, request| match request {
             Request::Ask(question) if question.is_sent_once() => {

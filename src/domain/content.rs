@@ -20,6 +20,7 @@ mod account_rooms;
 #[cfg(feature = "import")]
 pub(crate) mod archive;
 pub(crate) mod audit;
+pub(crate) mod bots;
 pub(crate) mod certificate;
 mod chat_store;
 mod cluster;

@@ -83,7 +83,7 @@ pub(crate) fn normal_password(password: &str) -> String {
 }
 
 /// The first 128 bits of a hash; `use_of` separates the uses.
-pub(super) fn digest(use_of: &str, bytes: &[u8]) -> [u8; 16] {
+pub(crate) fn digest(use_of: &str, bytes: &[u8]) -> [u8; 16] {
     let hash = Sha256::new()
         .chain_update("roundtable session secret, ")
         .chain_update(use_of)

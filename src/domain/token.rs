@@ -41,6 +41,12 @@ impl Token {
         format!("{PREFIX}{}", hex::encode(self.0))
     }
 
+    /// The secret itself, to be encrypted.
+    #[cfg(feature = "slack")]
+    pub(crate) fn bits(&self) -> [u8; 16] {
+        self.0
+    }
+
     /// The token of a [webhook](super::webhook) that has this secret and `salt`.
     pub(crate) fn salted(&self, salt: &[u8; 16]) -> Self {
         Self(digest("webhook", &[self.0, *salt].concat()))

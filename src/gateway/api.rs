@@ -31,15 +31,17 @@ use super::web::response::Response;
 use super::web::transfer::{self, Download, Files};
 use super::web::{Access, REQUEST_TIMEOUT};
 use crate::domain::content::mail::STOP_PATH;
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, Named};
 use crate::domain::{Token, TokenId, webhook};
 use crate::network::{Batch, TCPConnection};
 use crate::slack_text::{Imported, SlackId};
 
 mod bot;
 mod call;
+mod commands;
 mod error;
 mod events;
+mod feed;
 mod files;
 mod hooks;
 mod inbox;
@@ -49,10 +51,13 @@ mod marks;
 mod mentions;
 mod messages;
 mod names;
+mod people;
 mod positions;
 mod reading;
 mod rooms;
 mod seats;
+#[cfg(feature = "slack")]
+mod slack;
 mod timers;
 mod view;
 
@@ -83,6 +88,12 @@ pub(crate) trait Server {
 
     /// The names that an import has given to those of `ids` that it has met.
     fn imported(&self, ids: BTreeSet<SlackId>) -> Imported;
+
+    /// The id that an imported user or room had at Slack.
+    fn id_at_slack(&self, named: Named, name: &str) -> Option<String>;
+
+    /// The ids of the tokens of the account `name`.
+    fn token_ids(&self, name: &str) -> Vec<TokenId>;
 
     /// The log, as far as this server has applied it, for a reader that has left at the log time `left_ms`.
     fn log_since(&self, left_ms: u64) -> Option<LogSince>;
@@ -173,11 +184,16 @@ pub(super) fn serve(
 }
 
 #[expect(clippy::match_same_arms, reason = "the arms are grouped by path")]
+#[expect(clippy::too_many_lines, reason = "one table, with a row for each path")]
 fn route(call: &mut Call) -> Result<Answer, ApiError> {
     let head = call.head;
     call.client.jwt = call.bearer().ok().and_then(jwt::request_for);
     if head.request.path.starts_with(webhook::PREFIX) {
         return Ok(hooks::serve(call));
+    }
+    #[cfg(feature = "slack")]
+    if let Some(answer) = slack::serve(call) {
+        return Ok(answer);
     }
     let path = head.request.path.strip_prefix("/api/v1/").unwrap_or_default();
     let parts = path.strip_suffix('/').unwrap_or(path).split('/');
@@ -199,14 +215,27 @@ fn route(call: &mut Call) -> Result<Answer, ApiError> {
         ("POST", ["rooms"]) => return rooms::make(call),
         (_, ["rooms"]) => "GET, HEAD, POST",
 
+        ("GET", ["rooms", room]) => return rooms::one(call, room),
         ("PATCH", ["rooms", room]) => return rooms::change(call, room),
-        (_, ["rooms", _]) => "PATCH",
+        (_, ["rooms", _]) => "GET, HEAD, PATCH",
+
+        ("GET", ["me"]) => return people::one(call, None),
+        ("GET", ["people"]) => return people::list(call),
+        ("GET", ["people", name]) => return people::one(call, Some(name)),
+        (_, ["me" | "people"] | ["people", _]) => "GET, HEAD",
+
+        ("POST", ["commands", id]) => return commands::reply(call, id),
+        (_, ["commands", _]) => "POST",
+
+        ("PUT", ["rooms", room, "members", name]) => return rooms::invite(call, room, name),
+        (_, ["rooms", _, "members", _]) => "PUT",
 
         ("GET", ["rooms", room, "members"]) => return rooms::members(call, room),
         (_, ["rooms", _, "members"]) => "GET, HEAD",
 
         ("DELETE", ["rooms", room, "membership"]) => return rooms::leave(call, room),
-        (_, ["rooms", _, "membership"]) => "DELETE",
+        ("PUT", ["rooms", room, "membership"]) => return rooms::join(call, room),
+        (_, ["rooms", _, "membership"]) => "PUT, DELETE",
 
         ("POST", ["rooms", room, "files"]) => return files::upload(call, room),
         (_, ["rooms", _, "files"]) => "POST",
@@ -263,6 +292,9 @@ pub(crate) fn play(data: &[u8]) {
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
     let _ = (hooks::text_of(data, &Imported::new()), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
+    let _ = commands::Reply::parse(data, true);
+    #[cfg(feature = "slack")]
+    slack::play(data);
     if let Ok(positions) = positions::Positions::parse(&text) {
         assert_eq!(positions::Positions::parse(&positions.to_string()).ok(), Some(positions));
     }

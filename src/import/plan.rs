@@ -13,7 +13,9 @@ use super::report::Report;
 use super::spool::Spool;
 use super::{Options, Progress, Stage, spool_fault};
 use crate::domain::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
-use crate::domain::content::import::{Fact, ImportItem, ImportedPerson, Limit, Runs, Survey};
+use crate::domain::content::import::{
+    Fact, ImportItem, ImportedPerson, Limit, Runs, SLACK_EXPORT, Survey,
+};
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
@@ -183,6 +185,14 @@ impl<'a> Planner<'a> {
     }
 
     /// What the servers know the person or room `id` by.
+    /// `id`, if it is one of Slack with one of these first letters.
+    fn slack_id(&self, id: &str, initials: [char; 2]) -> Option<String> {
+        let has_form = id.starts_with(initials)
+            && id.len() <= 32
+            && id.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit());
+        (has_form && self.options.source == SLACK_EXPORT).then(|| id.into())
+    }
+
     fn source_of(&self, kind: &str, id: &str) -> String {
         crate::domain::content::import::source_of(&self.options.source, kind, id)
     }
@@ -300,6 +310,7 @@ impl Sink for Planner<'_> {
                 display_name: one_line(&person.display_name, Profile::TEXT_BYTES_MAX),
                 role,
                 unrestricted: role == Role::Guest && !is_restricted,
+                slack_id: self.slack_id(&person.id, ['U', 'W']),
                 disabled: is_guest && self.plan.rules < V0_4 || person.kind == PersonKind::Former,
             }));
             Some(name)

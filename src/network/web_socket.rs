@@ -50,6 +50,11 @@ fn put_frame(opcode: OpCode, body: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(body);
 }
 
+/// Appends a Ping frame.
+pub(crate) fn put_ping(out: &mut Vec<u8>) {
+    put_frame(OpCode::Control(Control::Ping), b"ping", out);
+}
+
 /// A Close frame with `code` and a readable reason.
 pub(crate) fn close_frame(code: u16, reason: &str) -> Vec<u8> {
     let mut frame = Vec::new();
@@ -81,6 +86,8 @@ pub(crate) struct Unwrapper {
     is_mid_message: bool,
     /// Answers to pings.
     pongs: Vec<u8>,
+    /// Whether a Pong has arrived that nobody has asked about yet.
+    has_pong: bool,
     /// The answer to a Close frame, or to a violation of the protocol. Later bytes are ignored.
     goodbye: Option<Vec<u8>>,
 }
@@ -166,14 +173,20 @@ impl Unwrapper {
         match control {
             Control::Ping => put_frame(OpCode::Control(Control::Pong), &content, &mut self.pongs),
             Control::Close => self.goodbye = Some(goodbye()),
-            // A Pong without a Ping is allowed, and is ignored.
-            Control::Pong | Control::Reserved(_) => {}
+            // A Pong without a Ping is allowed.
+            Control::Pong => self.has_pong = true,
+            Control::Reserved(_) => {}
         }
     }
 
     /// Takes the answers to pings, as complete frames.
     pub(crate) fn take_pongs(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.pongs)
+    }
+
+    /// Whether a Pong has arrived since the last call.
+    pub(crate) fn take_has_pong(&mut self) -> bool {
+        std::mem::take(&mut self.has_pong)
     }
 
     /// The Close frame to send, if no more input is accepted.

@@ -200,6 +200,7 @@ pub(crate) enum ChatFault {
     OpenLists,
     OpenExport,
     OpenQuotation,
+    OpenEvents,
 }
 
 static CHAT_FAULT: std::sync::OnceLock<ChatFault> = std::sync::OnceLock::new();

@@ -60,6 +60,37 @@ pub(crate) fn names_of(emoji: &'static Emoji) -> Vec<&'static str> {
     emoji.shortcodes().filter(|name| !OTHERS.contains_key(*name)).chain(others).collect()
 }
 
+/// The beginnings of those [`OTHERS`] that Slack accepts, but does not report.
+#[cfg(feature = "slack")]
+const SECOND_NAMES: [&str; 9] = [
+    "face_with_finger",
+    "grinning_face_with",
+    "hand_with_index",
+    "reversed_hand",
+    "shocked_face",
+    "simple_smile",
+    "sun_",
+    "thumbsup",
+    "tornado_",
+];
+
+/// The name under which Slack reports the reaction `emoji`, such as `+1::skin-tone-3`.
+#[cfg(feature = "slack")]
+pub(crate) fn slack_name(emoji: &str) -> String {
+    let Some(toned) = emojis::get(emoji) else { return emoji.trim_matches(':').into() };
+    let plain = toned.with_skin_tone(SkinTone::Default).unwrap_or(toned);
+    let names = OTHERS.iter().filter(|(_, other)| **other == plain).map(|(name, _)| name.as_str());
+    let of_slack = names
+        .filter(|name| !SECOND_NAMES.iter().any(|start| name.starts_with(start)))
+        .min_by_key(|name| name.len());
+    let name =
+        of_slack.or(plain.shortcode()).map_or_else(|| plain.name().replace(' ', "_"), String::from);
+    match TONES.iter().position(|(tone, _)| Some(*tone) == toned.skin_tone()) {
+        Some(tone) => format!("{name}::skin-tone-{}", tone + 2),
+        None => name,
+    }
+}
+
 /// The emoji that `text` begins with, as in `:+1::skin-tone-3:`, and its bytes. It follows `before`.
 pub(crate) fn emoji_at(before: &str, text: &str) -> Option<(&'static str, usize)> {
     let is_in_name = |c: &u8| c.is_ascii_alphanumeric() || b"_+-".contains(c);

@@ -25,7 +25,10 @@ const IDS_MAX: usize = 500;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SlackId {
     User(String),
+    /// In a text, where it must not reveal the name of a private room.
     Room(String),
+    /// A channel that a request is about. The server then checks the right to it.
+    Destination(String),
 }
 
 /// The names that an import has given to some ids.

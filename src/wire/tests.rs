@@ -124,6 +124,11 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
 
 fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content, String> {
     match content_type {
+        "EventsRequest" => rewrite::<content::bots::EventsRequest>(content),
+        "EventPage" => rewrite::<content::bots::EventPage>(content),
+        "Delivered" => rewrite::<content::bots::Delivered>(content),
+        "CommandStep" => rewrite::<content::bots::CommandStep>(content),
+        "MomentRequest" => rewrite::<content::bots::MomentRequest>(content),
         "Visits" => rewrite::<content::Visits>(content),
         "Accepts" => rewrite::<content::Accepts>(content),
         "Edit" => rewrite::<content::Edit>(content),

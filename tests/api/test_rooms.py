@@ -49,7 +49,7 @@ class Rooms(unittest.TestCase):
         self.assertEqual(other.refusal(two, "PATCH", "rooms/plany", json.dumps(change)), (403, "NOT_ALLOWED"))
         self.assertEqual(admin.ask(two, "PATCH", "rooms/plany", json.dumps(change))[0], 204)
         self.assertEqual(admin.ask(one, "DELETE", "rooms/plany/membership")[0], 204)
-        rest = {"name": "plany", "members": 50, "default": False, "private": False, "messages": 0, "topic": None}
+        rest = {"name": "plany", "members": 50, "is_member": False, "default": False, "private": False, "messages": 0, "topic": None}
         self.assertEqual(self.rooms(other)["plany"], change | rest)
 
     def test_a_restricted_guest_gets_nothing_of_another_public_room(self):

@@ -64,8 +64,8 @@ class Bot:
         return texts
 
     def follow(self, server, rooms, last_id=None):
-        """The events, each as its name, its data and its id. The stream has begun when this returns."""
-        answer = self.begin(self.connect(server), "GET", f"events?rooms={rooms}", None, last_id and {"Last-Event-ID": last_id})
+        """The events, each as its name, its data and its id. The stream has begun when this returns. Without `rooms` it follows the bot's own."""
+        answer = self.begin(self.connect(server), "GET", "events" if rooms is None else f"events?rooms={rooms}", None, last_id and {"Last-Event-ID": last_id})
         assert answer.status == 200, answer.read()
         return events_of(answer)
 

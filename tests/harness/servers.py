@@ -67,10 +67,10 @@ class Server:
 class Cluster:
     """One server on each of `hosts`. `flags_of(host)` gives a server flags of its own."""
 
-    def __init__(self, folder, hosts, *flags, design="raft", has_key=False, flags_of=lambda host: []):
+    def __init__(self, folder, hosts, *flags, design="raft", has_key=False, flags_of=lambda host: [], port=None):
         self.folder, self.key = folder, []
         self.scheme = "https" if has_key else "http"
-        self.servers = [Server(f"n{number}", host, folder) for number, host in enumerate(hosts, 1)]
+        self.servers = [Server(f"n{number}", host, folder, port) for number, host in enumerate(hosts, 1)]
         if has_key:
             self.run("key", "create", folder / "cluster.key")
             self.key = ["--key-file", folder / "cluster.key"]
@@ -123,12 +123,13 @@ class Client:
     It sends heartbeats until `is_silent` is set, so that it keeps its connection however long the test takes.
     """
 
-    def __init__(self, server, name, password=None, rooms=("lobby",)):
+    def __init__(self, server, name, password=None, rooms=("lobby",), accepts=()):
         self.socket = socket.create_connection((server.ip, server.port), DEADLINE)
         self.lines = self.socket.makefile("rb")
+        self.command_replies = []
         self.texts, self.sending, self.is_silent = [], threading.Lock(), threading.Event()
         threading.Thread(target=self.send_heartbeats, daemon=True).start()
-        self.ask("CLIENT_JOIN", sender_id=name, content={"password": password} if password else {})
+        self.ask("CLIENT_JOIN", sender_id=name, content=({"password": password} if password else {}) | ({"accepts": accepts} if accepts else {}))
         for room in rooms:
             self.ask("JOIN_ROOM", room_id=room)
 
@@ -158,6 +159,8 @@ class Client:
             elif answer.get("message_id") == mine:
                 assert answer["type"] != "ERROR", answer
                 return answer
+            elif answer["type"] == "COMMAND":
+                self.command_replies.append(answer["content"]["text"])
         raise AssertionError("the server has closed the connection")
 
     def say(self, text, room="lobby"):

@@ -11,6 +11,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use roundtable::domain::content::{AccountContent, NewLogin, NewToken, Role};
@@ -19,6 +20,7 @@ use roundtable::domain::{Message, MessageType};
 use roundtable::network::tls::{Authority, ClientTls, Trust};
 use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 
+use super::bots;
 use super::chat::OTHER_FILES;
 pub(crate) use super::crowd::day::Event;
 use super::dialect::Dialect;
@@ -52,6 +54,8 @@ const SETTLE: Duration = Duration::from_secs(2);
 pub(crate) struct Settings {
     /// The numbers of people, ascending. The first that misses the goal is the last.
     pub(crate) people: Vec<usize>,
+    /// Unless it is 0, each number of people is measured again with this many [bots].
+    pub(crate) bots: usize,
     /// The time in which as many messages are sent as there are people.
     pub(crate) every: Duration,
     /// The numbers of people in the [crowds](super::crowd).
@@ -100,18 +104,26 @@ fn delays(settings: &Settings, watch: &mut Watch) -> Result<String, Halt> {
         "OTHERS",
     ];
     let (mut rows, mut carried) = (vec![header.map(String::from).to_vec()], 0);
-    for &people in &settings.people {
+    let counts_of_bots = [0].into_iter().chain((settings.bots > 0).then_some(settings.bots));
+    let runs = settings
+        .people
+        .iter()
+        .flat_map(|people| counts_of_bots.clone().map(|bots| (*people, bots)));
+    for (people, bots) in runs {
         watch.about(&format!("{people} people"));
-        let outcome = measure(settings, people, watch)?;
+        let (outcome, events) = measure(settings, (people, bots), watch)?;
         let Times { p50_us, p99_us, max_us, .. } = Times::of(&outcome.times);
         let rooms = people / MEMBERS * ROOMS_OF_PERSON;
         let messages = outcome.count as f64 / MEMBERS as f64 / outcome.seconds;
         let mut row = [people as f64, rooms as f64, messages].map(grouped).to_vec();
+        if bots > 0 {
+            row[0] = format!("{} and {bots} bots with {} events", row[0], grouped(events as f64));
+        }
         row.extend([p50_us, p99_us, max_us].map(duration));
         row.push(or_dash(outcome.resident_kib.map(|kib| bytes(kib as f64 * 1024.0))));
         let cores =
             [outcome.spent.servers_cores, Some(outcome.own_cores), outcome.spent.others_cores];
-        row.extend(cores.map(|cores| or_dash(cores.map(|cores| format!("{cores:.2}")))));
+        row.extend(cores.map(|cores| or_dash(cores.map(|cores| format!("{cores:.3}")))));
         rows.push(row);
         if p99_us > GOAL_US {
             break;
@@ -129,8 +141,13 @@ fn delays(settings: &Settings, watch: &mut Watch) -> Result<String, Halt> {
     ))
 }
 
-fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outcome, Halt> {
-    raise_open_files(people as u64 + OTHER_FILES)?;
+/// Also returns how many events the bots have got.
+fn measure(
+    settings: &Settings,
+    (people, bots): (usize, usize),
+    watch: &mut Watch,
+) -> Result<(Outcome, u64), Halt> {
+    raise_open_files((people + bots) as u64 + OTHER_FILES)?;
     let cluster = start(settings, watch)?;
     let key = cluster.key().ok_or_else(|| Halt::failed("the cluster has no key"))?;
     let addresses: Vec<_> = cluster.servers().iter().map(ServerProcess::address).collect();
@@ -138,16 +155,23 @@ fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outc
     let rooms: Vec<String> = (0..groups * ROOMS_OF_PERSON).map(|it| format!("r{it}")).collect();
     let seats = seats(&rooms[..groups], MEMBERS, &addresses);
     watch.begin("accounts are created")?;
-    let users = seats.iter().map(|seat| seat.user.as_str());
+    let bot_names: Vec<String> = (0..bots).map(bots::name_of).collect();
+    let users = seats.iter().map(|seat| &seat.user).chain(&bot_names).map(String::as_str);
     create_accounts(users, addresses[0], ClientTls::with_key(key)?, watch)?;
     watch.begin("people log in")?;
     let tls = ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()))?;
-    let mut links = Links::speaking(Dialect::WebSocket, Some(tls))?;
+    let mut links = Links::speaking(Dialect::WebSocket, Some(tls.clone()))?;
     gather(&mut links, &seats, watch)?;
     let members_of = |room: usize| (0..MEMBERS).map(move |it| room % groups * MEMBERS + it);
     let more = rooms.iter().enumerate().skip(groups);
     let more = more.flat_map(|(at, room)| members_of(at).map(|place| (place, room.as_str())));
     enter(&mut links, &more.collect::<Vec<_>>(), watch)?;
+    let mut bot_threads = Vec::new();
+    for number in 0..bots {
+        bot_threads.push(bots::connect(number, &cluster, &rooms, &tls)?);
+        // The people must answer heartbeats meanwhile.
+        hold(&mut links, Duration::from_millis(10), watch)?;
+    }
     hold(&mut links, SETTLE.min(settings.lasts), watch)?;
     let plan = Plan {
         rooms: rooms.len(),
@@ -165,7 +189,13 @@ fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outc
     };
     let pids = cluster.servers().iter().filter_map(ServerProcess::pid).collect();
     watch.begin("people chat")?;
-    load::run(&mut links, &rooms, plan, &Gauge::start(pids, Vec::new())?, watch)?.checked()
+    let outcome =
+        load::run(&mut links, &rooms, plan, &Gauge::start(pids, Vec::new())?, watch)?.checked()?;
+    if bot_threads.iter().any(JoinHandle::is_finished) {
+        return Err(Halt::failed("a bot has lost its connection"));
+    }
+    drop((links, cluster));
+    Ok((outcome, bot_threads.into_iter().filter_map(|bot| bot.join().ok()).sum()))
 }
 
 pub(super) fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {

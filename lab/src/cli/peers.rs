@@ -75,6 +75,9 @@ pub(super) struct TeamArgs {
     /// What happens to those, one row each
     #[arg(long, value_delimiter = ',', default_value = "steady,killed,hangs,rolling")]
     events: Vec<team::Event>,
+    /// Measure each number of --people again with this many bots in Socket Mode
+    #[arg(long, value_name = "COUNT", default_value_t = 0)]
+    bots: u8,
     /// Act as the page of version 0.4 does, for --program of that version
     #[arg(long)]
     old_page: bool,
@@ -124,6 +127,7 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
             crowd_every,
             looking,
             events,
+            bots,
             old_page,
             every,
             lasts,
@@ -143,6 +147,7 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
                 crowd_every,
                 looking,
                 events,
+                bots: bots.into(),
                 has_old_page: old_page,
                 lasts,
                 servers: nodes.into(),

@@ -83,7 +83,7 @@ pub(crate) trait Driver {
 
 pub(crate) trait Machines {
     /// A GET of the HTTP API, or a POST of `body`, with its status and answer. It is repeated while it may yet succeed.
-    /// A `path` that begins with a slash is that of an upload.
+    /// A `path` that begins with a slash is that of an upload, and one that begins with `../` a method of Slack.
     fn call(&mut self, token: &str, path: &str, body: Option<&str>) -> Checked<(u16, String)>;
 
     /// Like [`Event::BeginTrial`], but the restored chat shares nothing with the real one.

@@ -8,7 +8,7 @@ use super::chat::later::GROUP;
 use super::chat::sight::{Item, Way};
 use super::chat::{Chat, Name, Number, Place};
 use super::clients::Clients;
-use super::driver::Checked;
+use super::driver::{Checked, Machines};
 use super::requests::api_path;
 use super::screen::{number_in, read_chat};
 use super::session::{Answer, each, frame, text, token_of};
@@ -58,6 +58,15 @@ fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
     all
 }
 
+/// What the gateways ask for a bot that reads from the beginning: with all rooms listed, and with none.
+fn questions_of_bots(chat: &Chat, after: u64) -> [(Way, Value); 2] {
+    let rooms: BTreeMap<_, _> = chat.rooms.keys().map(|room| (room, after)).collect();
+    [
+        (Way::Events, frame("EVENTS", "", json!({"after": after, "rooms": rooms}))),
+        (Way::Memberships, frame("EVENTS", "", json!({"after": after}))),
+    ]
+}
+
 /// What `linked.js` of the page sends for a link to `chat`.
 fn request_for_link(chat: &Value) -> Option<Value> {
     let index = chat["seq"].as_u64()?;
@@ -96,7 +105,34 @@ impl Look {
                 open.push_back((way, question.clone(), clients.send(name, question)));
             }
         }
+        // A simulation does this only at its end, because a look takes most of its time.
+        if clients.driver.machines().is_some() {
+            look.add_events(clients, chat)?;
+        }
         Ok(look)
+    }
+
+    fn add_events(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
+        self.ways.extend([Way::Events, Way::Memberships]);
+        let first = |name: &Name| [0, 1].map(|question| (name.clone(), question, 0));
+        let mut open: Vec<(Name, usize, u64)> = self.views.keys().flat_map(first).collect();
+        while !open.is_empty() {
+            let mut asked = Vec::new();
+            for (name, question, after) in open.drain(..) {
+                let (way, request) = questions_of_bots(chat, after)[question].clone();
+                asked.push((way, question, clients.send(&name, request)));
+            }
+            for (way, question, ticket) in asked {
+                let (answer, name) = (clients.answer(&ticket)?, ticket.0);
+                let (page, view) =
+                    (&answer.frame["content"], self.views.entry(name.clone()).or_default());
+                each(&page["events"])
+                    .for_each(|event| view.add_message(way, &event["what"]["posted"][0]));
+                let next = page["until"].as_u64().filter(|_| page["has_more"] == true);
+                open.extend(next.map(|after| (name, question, after)));
+            }
+        }
+        Ok(())
     }
 
     /// Follows a link to each message that anybody has read at a person's site, also to a deleted one, with the request of the page.
@@ -118,6 +154,9 @@ impl Look {
     /// Adds the ways that take long: quotations, the export of each account, its way to log in, the HTTP API, and each file and emoji.
     pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
         self.add_quotations(clients)?;
+        if !self.ways.contains(&Way::Events) {
+            self.add_events(clients, chat)?;
+        }
         self.ways.insert(Way::Export);
         for (name, view) in &mut self.views {
             if let Some(person) = chat.people.get(name) {
@@ -141,7 +180,7 @@ impl Look {
                     .map(|it| ((Way::Login, "needs_factor".into()), it.clone())),
             );
             let Some(machines) = clients.driver.machines() else { continue };
-            self.ways.extend([Way::Api, Way::Files, Way::Emoji]);
+            self.ways.extend([Way::Api, Way::Slack, Way::Files, Way::Emoji]);
             // This setting requires a factor of everybody.
             self.ways
                 .extend(login.get("passwords").filter(|it| *it != "with-code").map(|_| Way::Login));
@@ -158,6 +197,9 @@ impl Look {
                 {
                     view.add_message(Way::Api, &json!({"room_id": it["room"], "sender_id": it["sender"], "content": it["text"]}));
                 }
+            }
+            for place in chat.places() {
+                view.add_slack_history(machines, name, place)?;
             }
             for file in &self.files {
                 if let (200, body) =
@@ -182,6 +224,23 @@ impl View {
     fn add_message(&mut self, way: Way, chat: &Value) {
         self.items
             .extend(read_chat(chat).map(|(number, seen)| ((way, format!("m{number}")), seen)));
+    }
+
+    /// Reads `place` as `name` through Slack's Web API. The ids and mentions there are Slack's, so only the message's number counts.
+    fn add_slack_history(
+        &mut self,
+        machines: &mut dyn Machines,
+        name: &str,
+        place: &str,
+    ) -> Checked {
+        let channel = api_path(name, place).replacen("rooms/", "", 1).replace('+', "%2B");
+        let path = format!("../conversations.history?limit=1000&channel={channel}");
+        let (_, body) = machines.call(&token_of(name), &path, None)?;
+        let answer: Value = serde_json::from_str(&body).unwrap_or_default();
+        let numbers = each(&answer["messages"])
+            .filter_map(|message| number_in(text(&message["text"]).rsplit('\n').next()?));
+        self.items.extend(numbers.map(|number| ((Way::Slack, format!("m{number}")), Value::Null)));
+        Ok(())
     }
 
     fn read(&mut self, way: Way, answer: &Answer) {

@@ -156,6 +156,7 @@ impl Machines for Team {
             self.callers.entry(token.into()).or_insert_with(|| (http_client(), first));
         loop {
             let url = format!("http://{}/api/v1/{path}", self.operator.address(*turn));
+            let url = url.replacen("/v1/../", "/", 1);
             let response = match body {
                 Some(body) if path.starts_with('/') => {
                     agent.put(url.replacen("/api/v1/", "", 1)).send(body)

@@ -31,7 +31,7 @@ fn when(words: &str) -> Result<(u64, &str), String> {
     moment::leading(words, &now()).map_err(|it| format!("{words:?} {it}"))
 }
 
-fn first_word(words: &str) -> (&str, &str) {
+pub(super) fn first_word(words: &str) -> (&str, &str) {
     words.split_once(' ').map_or((words, ""), |(first, rest)| (first, rest.trim_start()))
 }
 
@@ -41,7 +41,7 @@ fn random_hex<const BYTES: usize>() -> Result<String, String> {
 }
 
 impl TerminalClient {
-    fn reply_to(&self, request: Message) -> Result<Message, String> {
+    pub(super) fn reply_to(&self, request: Message) -> Result<Message, String> {
         let reply =
             self.client.exchange(request, ANSWER_LIMIT).map_err(|it| format!("not sent: {it}"))?;
         reply.ok_or("no server has answered yet; the request waits")?.map_err(refusal)
@@ -51,7 +51,7 @@ impl TerminalClient {
         self.reply_to(request)?.content.parse().map_err(|_| "the answer cannot be read".into())
     }
 
-    fn home(&self) -> Result<HomeAnswer, String> {
+    pub(super) fn home(&self) -> Result<HomeAnswer, String> {
         self.answer_to(Message::of(Kind::Home, "").with_content(&HomeRequest::default()))
     }
 
@@ -120,7 +120,7 @@ impl TerminalClient {
     }
 
     /// The users that `list` names. No name reaches across a comma or a quotation mark.
-    fn members_in(&self, list: &str) -> Result<BTreeSet<String>, String> {
+    pub(super) fn members_in(&self, list: &str) -> Result<BTreeSet<String>, String> {
         let mut members = BTreeSet::new();
         for part in list.split([',', '"']) {
             let mut rest = part.trim().to_string();

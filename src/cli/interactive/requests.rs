@@ -20,6 +20,7 @@ impl TerminalClient {
             ("remind" | "later", _) => Self::set_timer,
             ("timers", _) => |it, _, argument| it.timers(argument),
             ("groups", _) => |it, _, argument| it.groups(argument),
+            ("commands", _) => |terminal, _, argument| terminal.bot_commands(argument),
             ("call", "") => |it, _, _| it.call(),
             ("thread", _) => |it, _, argument| it.thread(argument),
             ("mentions", "" | "more") => {
@@ -40,7 +41,7 @@ impl TerminalClient {
             ("upload", _) => |it, _, argument| it.upload(argument),
             #[cfg(feature = "web")]
             ("download", _) => |it, _, argument| it.download(argument),
-            _ => return None,
+            _ => return self.run_command(word, argument),
         };
         if !self.window.lock().has_notices() {
             return Some(Err(format!("/{word} needs a cluster with the design raft or sequencer")));

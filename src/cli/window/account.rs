@@ -8,6 +8,7 @@ use super::listing::{Listing, Progress};
 use super::{Errand, UNREAD_MAX, Window};
 use crate::cli::render::{columns, counted, plain};
 use crate::client::Delivery;
+use crate::domain::content::bots::BotCommands;
 use crate::domain::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadMarker, ReadThread, Reason,
     RoomList, StatusRequest,
@@ -24,6 +25,8 @@ const GROUP_HISTORY: u32 = 20;
 /// What the client knows of the account.
 #[derive(Debug, Default)]
 pub(super) struct Account {
+    /// The slash commands of bots, as of the last line that began with a slash.
+    pub(super) bot_commands: BotCommands,
     pub(super) listing: Listing<ListedRoom>,
     /// `None` for a guest, and before the first list.
     rooms: Option<BTreeMap<String, ListedRoom>>,

@@ -2,14 +2,15 @@
 
 use super::typing::Pace;
 use super::{Errand, Window};
+use crate::cli::render::formatted;
 use crate::client::answer::{Answer, Notice};
 use crate::domain::content::reach::ReachRequest;
 use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
 use crate::domain::{Kind, Message};
 
 /// The notices that the window shows.
-pub(in crate::cli) const NOTICES: [Kind; 4] =
-    [Kind::Update, Kind::Typing, Kind::Rooms, Kind::People];
+pub(in crate::cli) const NOTICES: [Kind; 5] =
+    [Kind::Update, Kind::Typing, Kind::Rooms, Kind::People, Kind::Command];
 
 /// What a command waits for.
 #[derive(Debug, Default)]
@@ -39,6 +40,11 @@ impl Window {
         self.pace.is_some()
     }
 
+    /// Whether the server has answered a request that needs accounts.
+    pub(in crate::cli) fn has_account_features(&self) -> bool {
+        self.people.is_answered
+    }
+
     /// Call when notices may have been missed.
     pub(super) fn refresh(&mut self) {
         (self.people.listing.is_stale, self.account.listing.is_stale) = (true, true);
@@ -55,6 +61,12 @@ impl Window {
                 ReachRequest::message(text, room).map(|request| Errand::Ask(request.into())),
             );
         }
+    }
+
+    /// The commands to suggest: the built-in ones, and those of bots.
+    pub(super) fn command_words(&self) -> Vec<String> {
+        let of_bots = self.account.bot_commands.keys().map(|name| format!("/{name}"));
+        crate::cli::command::words(&self.design).chain(of_bots).map(|word| word + " ").collect()
     }
 
     /// What the client has to do now.
@@ -88,6 +100,11 @@ impl Window {
         match notice {
             Notice::Updated(message, update) => return self.on_update(message, update),
             Notice::Typing { room, name } => return self.on_typing(room, name),
+            Notice::CommandReply { bot, text } => {
+                let head =
+                    self.remark(&format!("{} answers, only to you:", self.people.called(bot)));
+                return Some(format!("{head}{}\n", formatted(text, self.style, "")));
+            }
             Notice::RoomsChanged => self.account.listing.is_stale = true,
             Notice::PeopleChanged => self.people.listing.is_stale = true,
             Notice::Other => {}
@@ -119,6 +136,10 @@ impl Window {
                 String::new()
             }
             Answer::Created(_, room) => room.map(|_| self.remark("done"))?,
+            Answer::Commands(commands) => {
+                self.account.bot_commands = commands.unwrap_or_default();
+                String::new()
+            }
             Answer::Path(path) => {
                 self.awaited.path = Some(path.map_err(refusal));
                 String::new()

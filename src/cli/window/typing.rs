@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{NAMES_MAX, Window};
+use crate::domain::content::home::HomeRequest;
 use crate::domain::{Kind, Message};
 
 /// For this many [ticks](Window::tick) after a line about a user, no line says that the user is typing: a minute.
@@ -36,6 +37,10 @@ impl Window {
 
     /// Call when the user has changed `line`.
     pub(in crate::cli) fn typed(&mut self, line: &str) {
+        if line == "/" && self.people.is_answered {
+            // The answer is there before the user asks for suggestions.
+            self.ask(Message::of(Kind::Home, "").with_content(&HomeRequest::default()));
+        }
         let is_text = line.starts_with(|first| first != '/') && self.people.is_answered;
         let (Some(pace), Some(room)) = (&mut self.pace, self.rooms.last()) else { return };
         if is_text && pace.ticks >= pace.types_from {

@@ -40,9 +40,24 @@ impl Requests {
         Both { join, accepts: Accepts { accepts } }
     }
 
-    /// Call when the connection is lost: every request has to be sent again.
-    pub(super) fn lost(&mut self) {
+    /// Call when the connection is lost: every request has to be sent again. But a bot must not run a command twice, or late: that is refused.
+    pub(super) fn lost(&mut self) -> Vec<ClientEvent> {
+        let (commands, others) =
+            self.unanswered.drain(..).partition(|(request, _)| request.kind() == Kind::Command);
+        self.unanswered = others;
         self.unanswered.iter_mut().for_each(|(_, is_sent)| *is_sent = false);
+        let reason =
+            "the connection was lost before the answer; the bot may have run the command".into();
+        let error = ErrorContent {
+            code: "NOT_READY".into(),
+            reason,
+            retryable: false,
+            retry_after_s: None,
+        };
+        commands
+            .into_iter()
+            .map(|(request, _)| ClientEvent::of_answer(request, Err(error.clone())))
+            .collect()
     }
 
     /// Refuses all requests: the servers could no longer recognise one that they have applied.

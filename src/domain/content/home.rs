@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::bots::{BotCommand, BotCommands};
 use super::is_zero;
 use crate::domain::{Index, TokenId};
 
@@ -114,6 +115,12 @@ pub(crate) enum TeamChange {
     Meeting {
         url: String,
     },
+    /// Gives a slash command to a bot of this site. An empty `bot` removes the command.
+    Command {
+        name: String,
+        #[serde(flatten)]
+        command: BotCommand,
+    },
 }
 
 impl TeamChange {
@@ -124,7 +131,7 @@ impl TeamChange {
 
     /// Whether it concerns everybody, at all sites.
     pub(crate) fn is_for_all(&self) -> bool {
-        !matches!(self, Self::Invite { .. } | Self::Revoke { .. })
+        !matches!(self, Self::Invite { .. } | Self::Revoke { .. } | Self::Command { .. })
     }
 }
 
@@ -174,6 +181,8 @@ pub(crate) struct HomeAnswer {
     pub(crate) groups: Groups,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) meeting: String,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) commands: BotCommands,
     /// Whether the account has never read a message here.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_new: bool,

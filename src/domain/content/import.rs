@@ -59,6 +59,15 @@ pub(crate) enum ImportItem {
 pub(crate) const EMOJI_UPLOADER: &str = "import";
 
 impl ImportItem {
+    /// The name of a person after an `@` or of a room after a `#`, and its id at Slack.
+    pub(crate) fn slack_id(&self) -> Option<(String, String)> {
+        match self {
+            Self::Person(person) => Some((format!("@{}", person.name), person.slack_id.clone()?)),
+            Self::Room(room) => Some((format!("#{}", room.name), room.slack_id.clone()?)),
+            _ => None,
+        }
+    }
+
     /// Whether version 0.4 cannot read it.
     pub(crate) fn needs_migration(&self) -> bool {
         matches!(
@@ -149,6 +158,9 @@ pub(crate) struct ImportedPerson {
     /// For a guest: whether it reads all public rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unrestricted: bool,
+    /// The id at Slack, which bots keep in their settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slack_id: Option<String>,
 }
 
 /// A room or a conversation.
@@ -166,6 +178,9 @@ pub(crate) struct ImportedRoom {
     /// Whether it is a default room. Version 0.3 ignores this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) default: bool,
+    /// As for a person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) slack_id: Option<String>,
 }
 
 /// Who may read an imported room.
@@ -287,6 +302,9 @@ pub(crate) enum Fact {
     /// The name of such a room, and an account that is invited to it. Admins, who read it anyway, are left out.
     Invited(String, String),
 }
+
+/// The name of an export of Slack, unless `--source` has added to it.
+pub(crate) const SLACK_EXPORT: &str = "slack ";
 
 /// The source of the person or room `id` of the chat `export`, such as `slack `. It is a hash, because an id may be long, or a name that
 /// has to be erased one day.

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::bots::Context;
 use super::{SharedFile, is_zero};
 use crate::domain::Index;
 
@@ -82,6 +83,9 @@ pub struct Update {
     /// The change that the client is told of.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
+    /// Only for a client that has asked for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) context: Option<Box<Context>>,
 }
 
 /// A change of a message.

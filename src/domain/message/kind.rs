@@ -181,6 +181,12 @@ pub enum Kind {
     /// An entry of the log: the entries after it follow the rules of version 0.6.
     #[strum(serialize = "RULES_0_6")]
     Rules0_6,
+    /// An account asks what has happened in its rooms after an index; the answer; and the notice that there is more.
+    Events,
+    /// An account stores how far its bot has handled these events.
+    Delivered,
+    /// A person uses the slash command of a bot, or the bot replies to that person alone. It is never in the log, and fails if it is lost.
+    Command,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -293,6 +299,9 @@ impl Kind {
             T::Thread | T::Rooms | T::Inbox | T::People | T::Typing => QUESTION.since(3),
             // Only the server that is asked has to know these.
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => QUESTION.since(3),
+            T::Events => QUESTION.since(3),
+            T::Command => QUESTION.since(6),
+            T::Delivered => CHANGE.since(6),
             T::Stats => Rules { feature: "statistics", ..QUESTION },
 
             T::Delete => {

@@ -44,7 +44,7 @@ pub(crate) struct Client<'a> {
 /// A valid token during one request.
 pub(super) struct Bot<'a, 'b> {
     pub(super) client: &'b mut Client<'a>,
-    token: Token,
+    pub(super) token: Token,
     /// For a JWT, it takes the place of the token in keys: a repeated request may have the next JWT.
     salt: Option<TokenId>,
     /// The name of its account.
@@ -237,8 +237,7 @@ impl Bot<'_, '_> {
 
     /// What each of its logins has, with the fields in `more`.
     pub(super) fn login(&self, mut more: Value) -> Value {
-        (more["password"], more["accepts"]) =
-            (self.token.reveal().into(), json!(["UPDATE", "SITE"]));
+        (more["password"], more["visits"]) = (self.token.reveal().into(), true.into());
         more
     }
 
@@ -270,7 +269,8 @@ impl Bot<'_, '_> {
     pub(super) fn log_in(&mut self) -> Result<Index, ApiError> {
         let (number, node) = (self.sit_down()?.1.to_string(), self.client.facts().node.clone());
         let secret = Secret::new(digest(&self.token.reveal(), &["seat", &node, &number]));
-        let content = self.login(json!({ "secret": secret, "visits": true }));
+        let content =
+            self.login(json!({ "secret": secret, "accepts": ["UPDATE", "SITE"], "context": true }));
         self.client.log_in(&self.name, &content)
     }
 

@@ -25,7 +25,7 @@ impl<'a, 'b> Call<'a, 'b, '_> {
     /// The token in the header Authorization, or the one that stands for the JWT there.
     pub(super) fn token(&self) -> Result<Token, ApiError> {
         let of_jwt = || self.client.jwt.as_ref()?.token();
-        Token::parse(self.bearer()?).or_else(of_jwt).ok_or_else(ApiError::invalid_token)
+        token_in(self.bearer()?).or_else(of_jwt).ok_or_else(ApiError::invalid_token)
     }
 
     /// The text in that header.
@@ -89,6 +89,13 @@ impl<'a, 'b> Call<'a, 'b, '_> {
     pub(super) fn number(&self, name: &str) -> Result<Option<Index>, ApiError> {
         self.text(name)?.map(|text| number_of(name, &text)).transpose()
     }
+}
+
+/// The token in `text`. Some programs for Slack insist on its prefixes, so these may stand in front.
+pub(super) fn token_in(text: &str) -> Option<Token> {
+    Token::parse(
+        ["xoxb-", "xapp-"].iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text),
+    )
 }
 
 /// Refuses the body that `curl -F` sends.

@@ -43,6 +43,11 @@ impl ApiError {
         &self.0.reason
     }
 
+    /// For an error that can pass: the seconds after which to repeat the request.
+    pub(super) fn retry_after(&self) -> Option<String> {
+        self.0.retryable.then(|| self.0.retry_after_s.unwrap_or(1).to_string())
+    }
+
     pub(super) fn status(&self) -> u16 {
         self.meaning().0
     }
@@ -96,11 +101,9 @@ impl ApiError {
     pub(super) fn to_response(&self) -> Response {
         let (status, _) = self.meaning();
         let response = super::json(status, &self.to_json());
-        match (status, self.0.retryable) {
+        match (status, self.retry_after()) {
             (401, _) => response.with_header("WWW-Authenticate", "Bearer"),
-            (_, true) => {
-                response.with_header("Retry-After", &self.0.retry_after_s.unwrap_or(1).to_string())
-            }
+            (_, Some(seconds)) => response.with_header("Retry-After", &seconds),
             _ => response,
         }
     }

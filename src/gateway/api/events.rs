@@ -3,236 +3,215 @@
 //! ```text
 //!   event: message
 //!   data: {"id":15,"room":"ci",…}
-//!   id: 12,ci:15,lobby:12,…
+//!   id: 15,…
 //! ```
 //!
-//! The id of an event has all [`Positions`] of the session, so any server resumes from it without gap or repeat. The session of a stream joins
-//! its rooms, and ends with its connection. Events go into the queue of the connection, and have the limits of any client that reads slowly.
+//! The id of an event has the [`Positions`] of the stream, so any server resumes from it without gap or repeat. The stream follows the
+//! account's memberships, unless it lists rooms. Its session joins the listed rooms.
 
+use std::collections::BTreeSet;
 use std::io;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::bot::{Bot, new_id};
+use super::bot::Bot;
 use super::call::Call;
-use super::inbox::Details;
-use super::positions::{LogSince, Positions};
+use super::feed::{Feed, LOOK_EVERY, READ_EVERY};
+use super::positions::Positions;
 use super::{Answer, ApiError, view};
-use crate::domain::content::{Cause, HistoryStart, Kick, Position, TopicChange, Update};
-use crate::domain::{ChatText, Kind, Message, TextKind};
+use crate::domain::content::Cause;
+use crate::domain::content::bots::{Event, EventPage, EventsRequest, Happening, Invocation};
+use crate::domain::ids::partners;
+use crate::domain::{Kind, Message};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
+use crate::network::TCPConnection;
 
-/// The most rooms of a stream. Each is in the id of each event.
+/// The most rooms that a stream lists. Each is in the id of each event.
 const ROOMS_MAX: usize = 100;
-/// How often the reader looks whether the session has ended.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How often the server and the client are told that the other one is there.
-const BEAT_EVERY: Duration = Duration::from_secs(5);
 
-/// Turns the messages of a session into events.
-#[derive(Debug)]
-pub(super) struct Stream {
-    user: String,
+/// The answer that is being sent.
+struct Stream<'a> {
+    conn: &'a TCPConnection,
     positions: Positions,
-    log: LogSince,
-    /// What has come before the next message.
-    details: Details,
+    /// Whether the request has listed the rooms.
+    has_list: bool,
+    /// Otherwise: the account's rooms, from the first page on.
+    memberships: Option<BTreeSet<String>>,
     is_chunked: bool,
-    /// Why the stream must end, although its session goes on.
-    fault: Option<ApiError>,
+    written_at: Instant,
 }
 
 fn event(name: &str, data: &Value, id: &Positions) -> String {
     format!("event: {name}\ndata: {data}\nid: {id}\n\n")
 }
 
-impl Stream {
-    /// Passes `text` to `send` line by line, without the line feeds: the queue of a connection adds them. An empty text is the end.
-    fn write(&self, text: &str, send: &mut dyn FnMut(&[u8])) {
-        let chunk = self.is_chunked.then(|| format!("{:x}\r\n{text}\r\n", text.len()));
-        chunk
-            .as_deref()
-            .unwrap_or(text)
-            .split_terminator('\n')
-            .for_each(|line| send(line.as_bytes()));
+/// The name and the data of an event.
+fn meaning(Event { index, room_id: room, what }: &Event) -> (&'static str, Value) {
+    let (msg, details) = match what {
+        Happening::Posted(msg, details) => return ("message", view::message(msg, Some(details))),
+        Happening::Changed(msg, details) => (msg, details),
+        Happening::Deleted(id) => return ("delete", json!({ "id": id, "room": room })),
+        Happening::Gap => {
+            let room = Some(room).filter(|room| partners(room).is_none());
+            return ("gap", json!({ "room": room, "until": index }));
+        }
+    };
+    let id = msg.seq;
+    let reaction = |by, emoji, removed| json!({ "id": id, "room": room, "by": by, "emoji": emoji, "removed": removed });
+    match &details.cause {
+        // Without a cause, reactions were erased.
+        Some(Cause::Edit) | None => ("edit", view::message(msg, Some(details))),
+        Some(cause @ (Cause::Pin | Cause::Unpin)) => {
+            ("pin", json!({ "id": id, "room": room, "removed": *cause == Cause::Unpin }))
+        }
+        Some(Cause::React { by, emoji }) => ("reaction", reaction(by, emoji, false)),
+        Some(Cause::Unreact { by, emoji }) => ("reaction", reaction(by, emoji, true)),
     }
+}
 
-    fn event(&mut self, name: &str, data: &Value) -> String {
-        self.positions.stamp = Some((self.log.cluster, self.log.time_ms.load(Ordering::Acquire)));
-        event(name, data, &self.positions)
+impl Stream<'_> {
+    /// An empty text is the end.
+    fn write(&mut self, text: &str) -> io::Result<()> {
+        let chunk = self.is_chunked.then(|| format!("{:x}\r\n{text}\r\n", text.len()));
+        self.written_at = Instant::now();
+        self.conn.write_raw(chunk.as_deref().unwrap_or(text).as_bytes(), REQUEST_TIMEOUT)
     }
 
     /// The first events. If the log was restored, they keep the `former` id until the reader is told of all gaps.
-    fn opening(&mut self, former: Option<&Positions>) -> String {
-        let ready = json!({ "user": self.user });
-        let Some(former) = former else { return self.event("ready", &ready) };
+    fn opening(&self, user: &str, former: Option<&Positions>) -> String {
+        let ready = json!({ "user": user });
+        let Some(former) = former else { return event("ready", &ready, &self.positions) };
         let gap =
             |room: Option<&String>, after| json!({ "room": room, "until": 0, "restored": after });
         let mut text = event("ready", &ready, former);
         for (room, after) in &self.positions.rooms {
             text += &event("gap", &gap(Some(room), *after), former);
         }
-        text + &self.event("gap", &gap(None, self.positions.others))
+        text + &event("gap", &gap(None, self.positions.others), &self.positions)
     }
 
-    /// Sends the event that tells of `msg`, if there is one.
-    pub(super) fn tell(&mut self, msg: &Message, send: &mut dyn FnMut(&[u8])) {
-        let Some((name, data)) = self.meaning(msg) else { return };
-        if let Some(Position::Sequence(position)) = msg.position.as_ref().filter(|_| name != "gap")
-        {
-            let known = self.positions.rooms.get_mut(&msg.room_id);
-            *known.unwrap_or(&mut self.positions.others) = *position;
+    fn events_of(&mut self, page: EventPage) -> String {
+        let (mut text, rooms) = (String::new(), page.rooms.into_keys().collect::<BTreeSet<_>>());
+        self.positions.stamp.iter_mut().for_each(|(_, ms)| *ms = page.log_time);
+        if let Some(former) = &self.memberships {
+            let joined = rooms.difference(former).map(|room| ("joined", room));
+            for (name, room) in joined.chain(former.difference(&rooms).map(|room| ("left", room))) {
+                text += &event(name, &json!({ "room": room }), &self.positions);
+            }
         }
-        self.details.clear();
-        let event = self.event(name, &data);
-        self.write(&event, send);
+        self.memberships = Some(rooms);
+        for happened in &page.events {
+            let (name, data) = meaning(happened);
+            self.positions.advance(happened.index);
+            text += &event(name, &data, &self.positions);
+        }
+        self.positions.advance(page.until);
+        text
     }
 
-    fn meaning(&mut self, msg: &Message) -> Option<(&'static str, Value)> {
-        #[derive(Deserialize)]
-        struct Entered {
-            starts: HistoryStart,
+    /// What the feed has now. A comment shows a silent stream to be alive.
+    fn next_text(&mut self, feed: &mut Feed) -> Result<String, ApiError> {
+        if let Some(room) = feed.take_lost_room().filter(|_| self.has_list) {
+            let reason = format!("a moderator has removed this account from {room}");
+            return Err(ApiError::new("NOT_ALLOWED", reason));
         }
-        let (id, room) = (msg.seq, &msg.room_id);
-        if msg.kind() == Kind::Update {
-            let update: Update = msg.content.parse().ok()?;
-            let reaction = |by, emoji, removed| json!({ "id": id, "room": room, "by": by, "emoji": emoji, "removed": removed });
-            return match &update.cause {
-                None if msg.position.is_none() => {
-                    self.details.insert(id?, update);
-                    None
-                }
-                // Without a cause, reactions were erased.
-                Some(Cause::Edit) | None => {
-                    Some(("edit", view::message(msg, update.text.as_ref()?, Some(&update))))
-                }
-                Some(cause @ (Cause::Pin | Cause::Unpin)) => Some((
-                    "pin",
-                    json!({ "id": id, "room": room, "removed": *cause == Cause::Unpin }),
-                )),
-                Some(Cause::React { by, emoji }) => Some(("reaction", reaction(by, emoji, false))),
-                Some(Cause::Unreact { by, emoji }) => Some(("reaction", reaction(by, emoji, true))),
-            };
+        let rooms = self.has_list.then(|| self.positions.rooms.clone());
+        let page = feed.read(&EventsRequest { after: Some(self.positions.others), rooms })?;
+        let mut text = page.map(|page| self.events_of(page)).unwrap_or_default();
+        for (id, words) in feed.take_commands() {
+            let Some(Invocation { user, name, room_id }) = Invocation::parse(&id) else { continue };
+            let data = json!({ "id": id, "command": name, "text": words, "sender": user, "room": room_id });
+            text += &event("command", &data, &self.positions);
         }
-        match msg.kind() {
-            Kind::Chat => {
-                Some(("message", view::message(msg, msg.content.text(), self.details.get(&id?))))
-            }
-            Kind::Topic => {
-                let TopicChange { text } = msg.content.parse().ok()?;
-                let content = ChatText::new(TextKind::Topic, &text).to_string();
-                Some(("message", view::message(msg, &content, None)))
-            }
-            Kind::Delete => Some(("delete", json!({ "id": id, "room": room }))),
-            Kind::Ack => {
-                let Entered { starts } = msg.content.parse().ok()?;
-                let room = Some(room).filter(|room| !room.is_empty());
-                Some(("gap", json!({ "room": room, "until": starts.after })))
-            }
-            Kind::Kick if msg.content.parse().is_ok_and(|it: Kick| *it.user == self.user) => {
-                let reason = format!("a moderator has removed this account from {room}");
-                self.fault = Some(ApiError::new("NOT_ALLOWED", reason));
-                None
-            }
-            _ => None,
+        if text.is_empty() && self.written_at.elapsed() >= READ_EVERY {
+            text += ":\n\n";
         }
+        Ok(text)
+    }
+
+    /// Joins the listed rooms, and reads the first page. That has the memberships, so each change after `ready` is an event.
+    fn first_text(&mut self, feed: &mut Feed) -> Result<String, ApiError> {
+        for room in self.positions.rooms.keys() {
+            let join = Message::of(Kind::JoinRoom, "").in_room(room);
+            feed.ask(join.with_content(&json!({ "history": 0 })))?;
+        }
+        self.next_text(feed)
+    }
+
+    /// Sends `opening`, and then events until the client leaves or its session ends.
+    fn run(&mut self, mut feed: Feed, opening: &str) -> io::Result<()> {
+        let conn = self.conn;
+        // A client sends nothing more.
+        let is_quiet = || {
+            let received = conn.receive_raw(|bytes| (!bytes.is_empty()).then_some(((), 0)));
+            received.is_err_and(|error| error.kind() == io::ErrorKind::TimedOut)
+        };
+        // Otherwise nginx holds events back.
+        let mut response = Response::new(200, "text/event-stream; charset=utf-8", Vec::new())
+            .with_header("X-Accel-Buffering", "no");
+        if self.is_chunked {
+            response = response.with_header("Transfer-Encoding", "chunked");
+        }
+        let mut next = self.first_text(&mut feed);
+        conn.write_raw(&response.head(None, false), REQUEST_TIMEOUT)?;
+        self.write(opening)?;
+        while let Ok(text) = &next {
+            if !text.is_empty() {
+                self.write(text)?;
+            }
+            if !is_quiet() || conn.is_closing() && feed.client.is_open() {
+                break;
+            }
+            next = feed.wait(LOOK_EVERY, true).and_then(|()| self.next_text(&mut feed));
+        }
+        if let Err(error) = next {
+            self.write(&event("error", &error.to_json(), &self.positions))?;
+        }
+        self.write("")
     }
 }
 
+/// The ids of the rooms in `list`, if `bot` may read them all.
+fn listed_rooms(bot: &mut Bot, list: &str) -> Result<Vec<String>, ApiError> {
+    let names = list.split(',').filter(|_| !list.is_empty());
+    if names.clone().count() > ROOMS_MAX {
+        return Err(ApiError::invalid(format!("a stream lists at most {ROOMS_MAX} rooms")));
+    }
+    let known = names.map(|name| {
+        let room = bot.room(name)?;
+        bot.must_know(&room).map(|()| room).map_err(|error| match error.status() {
+            403 => ApiError::new(error.code(), format!("{name}: {}", error.reason())),
+            _ => error,
+        })
+    });
+    known.collect()
+}
+
 pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
-    let (head, listed) = (call.head, call.text("rooms")?.unwrap_or_default());
+    let (head, list) = (call.head, call.text("rooms")?);
     let last = head.header("last-event-id").filter(|id| !id.is_empty()).map(String::from);
     let last = last.or(call.text("after")?);
     let mut bot = call.bot()?;
     let last = last.map(|id| Positions::parse(&id)).transpose()?;
-    let rooms = listed.split(',').filter(|_| !listed.is_empty());
-    if rooms.clone().count() > ROOMS_MAX {
-        return Err(ApiError::invalid(format!("a stream has at most {ROOMS_MAX} rooms")));
-    }
     // What can be refused with a status is checked in the session of a seat, before the answer begins.
     let now = bot.log_in()?;
-    let rooms: Vec<String> = rooms.map(|room| bot.room(room)).collect::<Result<_, _>>()?;
-    rooms.iter().try_for_each(|room| bot.must_know(room))?;
+    let rooms = listed_rooms(&mut bot, list.as_deref().unwrap_or_default())?;
     bot.catch_up()?;
     let last = last.unwrap_or(Positions { others: now, ..Positions::default() });
     let log = bot.client.server.log_since(last.stamp.map_or(0, |(_, ms)| ms));
     let log = log.ok_or_else(|| ApiError::new("NOT_READY", "this server is catching up"))?;
-    let (positions, is_restored) = last.resume(rooms, &log)?;
-    bot.client.log_out();
-    bot.stand_up();
-    let (user, is_chunked) = (bot.name.clone(), head.is_new);
-    let stream = Stream { user, positions, log, details: Details::new(), is_chunked, fault: None };
-    if let Err(error) = send(&mut bot, stream, is_restored.then_some(&last)) {
+    let (mut positions, is_restored) = last.resume(rooms, &log)?;
+    positions.stamp = Some((log.cluster, log.time_ms));
+    let (conn, has_list, is_chunked) = (bot.client.conn, list.is_some(), head.is_new);
+    let written_at = Instant::now();
+    let mut stream =
+        Stream { conn, positions, has_list, memberships: None, is_chunked, written_at };
+    let opening = stream.opening(&bot.name, is_restored.then_some(&last));
+    let outcome = stream.run(Feed::begin(&mut bot)?, &opening);
+    if let Err(error) = outcome {
         log::debug!("the events for {} end: {error}", bot.name);
     }
     Ok(Answer::Streamed)
-}
-
-/// Sends the answer, until the client leaves or its session ends.
-fn send(bot: &mut Bot, stream: Stream, former: Option<&Positions>) -> io::Result<()> {
-    let conn = bot.client.conn;
-    // Otherwise nginx holds events back.
-    let mut response = Response::new(200, "text/event-stream; charset=utf-8", Vec::new())
-        .with_header("X-Accel-Buffering", "no");
-    if stream.is_chunked {
-        response = response.with_header("Transfer-Encoding", "chunked");
-    }
-    conn.write_raw(&response.head(None, false), REQUEST_TIMEOUT)?;
-    conn.set_read_timeout(Some(LOOK_EVERY))?;
-    let Positions { others, rooms, .. } = &stream.positions;
-    let (login, rooms) =
-        (bot.login(json!({ "after": others, "all_changes": true })), rooms.clone());
-    bot.client.inbox.0.lock().stream = Some(stream);
-    write(bot, |stream| stream.opening(former));
-    let outcome = bot.client.log_in(&bot.name, &login).and_then(|_| {
-        for (room, after) in rooms {
-            let join = Message::of(Kind::JoinRoom, "").with_id(new_id()).in_room(room);
-            bot.client.exchange(&join.with_content(&json!({ "after": after })))?;
-        }
-        stay(bot)
-    });
-    bot.client.log_out();
-    if let Err(error) = outcome {
-        write(bot, |stream| stream.event("error", &error.to_json()));
-    }
-    write(bot, |_| String::new());
-    Ok(())
-}
-
-/// Sends a `text` between the events that other threads send.
-fn write(bot: &Bot, text: impl FnOnce(&mut Stream) -> String) {
-    let (conn, mut mail) = (bot.client.conn, bot.client.inbox.0.lock());
-    if let Some(stream) = &mut mail.stream {
-        let text = text(stream);
-        stream.write(&text, &mut |line| conn.queue_line(line));
-    }
-    drop(mail);
-    conn.flush();
-}
-
-/// Keeps the session alive until the client leaves.
-fn stay(bot: &mut Bot) -> Result<(), ApiError> {
-    let (conn, mut beat_at) = (bot.client.conn, Instant::now() + BEAT_EVERY);
-    // A client sends nothing more.
-    let is_quiet = || {
-        let received = conn.receive_raw(|bytes| (!bytes.is_empty()).then_some(((), 0)));
-        received.is_err_and(|error| error.kind() == io::ErrorKind::TimedOut)
-    };
-    while is_quiet() && !conn.is_closing() {
-        if !bot.client.is_open() {
-            return bot.client.take_answer().map(drop);
-        }
-        let fault = bot.client.inbox.0.lock().stream.as_mut().and_then(|it| it.fault.take());
-        fault.map_or(Ok(()), Err)?;
-        if Instant::now() >= beat_at {
-            beat_at = Instant::now() + BEAT_EVERY;
-            bot.client.send(&Message::of(Kind::Heartbeat, ""))?;
-            write(bot, |_| ":\n\n".into());
-        }
-    }
-    Ok(())
 }

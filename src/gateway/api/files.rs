@@ -14,7 +14,7 @@ use crate::gateway::web::transfer::Refused;
 use crate::input::quantity::size_text;
 
 /// The error for a transfer that the server has refused.
-fn refused((status, reason): Refused) -> ApiError {
+pub(super) fn refused((status, reason): Refused) -> ApiError {
     let code = match status {
         404 => "NOT_FOUND",
         507 => "STORAGE_FULL",
@@ -51,6 +51,8 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let name = name.ok_or_else(|| ApiError::invalid("the parameter name is missing"))?;
     let (room, most) = (bot.place(room)?, bot.client.facts().file_bytes_max);
     bot.must_know(&room)?;
+    thread.map_or(Ok(()), |root| bot.must_have_thread(&room, root))?;
+    let thread = thread.map(|root| (root, false));
     let (mut spooled, size) = match call.head.length {
         Length::Absent => (None, 0),
         Length::Bytes(size) => (None, size),
@@ -64,7 +66,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         return Err(full());
     }
     let text = caption.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| name.clone());
-    let about = ["file", &room, &name, &size.to_string(), &content(&text, thread, None)];
+    let about = ["file", &room, &name, &size.to_string(), &content(&text, thread, &[])];
     let key = key.map(|key| bot.keyed(key, &about));
     let upload = Upload { name, size, ..Upload::default() };
     let FilePath { file, path } =
@@ -74,7 +76,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         None => call.body,
     };
     let stored = bot.client.server.files().upload(&path, size, bytes).map_err(refused);
-    let posted = stored.and_then(|()| bot.post(&room, &content(&text, thread, Some(file)), key));
+    let posted = stored.and_then(|()| bot.post(&room, &content(&text, thread, &[file]), key));
     // A repeat has an earlier message, and that has its own file.
     if !posted.as_ref().is_ok_and(|index| *index > file) {
         // Otherwise the space is free after a day.

@@ -1,10 +1,10 @@
-//! Takes what the server sends to a connection of the API: the answer to its request, and events.
+//! Takes what the server sends to a connection of the API: the answer to its request, and the news for a feed.
 
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::events::Stream;
+use super::feed::News;
 use crate::domain::content::Update;
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::network::frames::Blocks;
@@ -27,23 +27,21 @@ pub(super) struct Mail {
     pub(super) details: Details,
     /// Whether the server knows the connection.
     pub(super) is_open: bool,
-    /// Present while the connection follows rooms.
-    pub(super) stream: Option<Stream>,
+    /// Present while the connection is a [feed](super::feed).
+    pub(super) news: Option<News>,
 }
 
 impl Translator for Inbox {
-    fn translate(&self, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool {
+    fn translate(&self, message: &[u8], _: &mut dyn FnMut(&[u8])) -> bool {
         let mut mail = self.0.lock();
-        if mail.awaited.is_empty() && mail.stream.is_none() {
+        if mail.awaited.is_empty() && mail.news.is_none() {
             return false;
         }
         let Ok(msg) = Message::decode(message) else { return false };
-        if let Some(stream) = &mut mail.stream {
-            stream.tell(&msg, send);
-        }
+        let is_news = mail.news.as_mut().is_some_and(|news| news.note(&msg));
         let is_answer = match msg.kind() {
             _ if msg.kind() == Kind::Update => {
-                if mail.stream.is_none() {
+                if mail.news.is_none() {
                     mail.details.extend(msg.seq.zip(msg.content.parse().ok()));
                 }
                 false
@@ -56,7 +54,7 @@ impl Translator for Inbox {
         if is_answer {
             mail.answer.get_or_insert(msg);
         }
-        is_answer
+        is_answer || is_news
     }
 
     fn translate_all(&self, messages: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {

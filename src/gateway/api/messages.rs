@@ -6,7 +6,8 @@ use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_single, number_of};
 use super::mentions;
 use super::{Answer, ApiError, json};
-use crate::domain::content::{Deletion, Edit, React};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::{Deletion, Edit, React, ThreadRequest};
 use crate::domain::emoji::{UNKNOWN, as_reaction};
 use crate::domain::keyed_id::{KEY_IN_USE, KeyedId};
 use crate::domain::{ChatText, Index, Kind, Message};
@@ -69,11 +70,13 @@ pub(super) fn draft_of<'a, 'b>(
     Ok((bot, draft))
 }
 
-/// The content of a CHAT with `text`, perhaps in a thread or with a file.
-pub(super) fn content(text: &str, thread: Option<Index>, file: Option<Index>) -> String {
-    let thread = thread.map(|root| format!("+draft/reply={root}"));
-    let file = file.map(|number| format!("+roundtable/files={number}"));
-    let tags = thread.into_iter().chain(file).collect::<Vec<_>>().join(";");
+/// The content of a CHAT with `text` and `files`. A reply has its root, and whether it also goes to the room.
+pub(super) fn content(text: &str, thread: Option<(Index, bool)>, files: &[Index]) -> String {
+    let in_room = thread.filter(|(_, in_room)| *in_room).map(|_| ChatText::IN_ROOM.into());
+    let thread = thread.map(|(root, _)| format!("+draft/reply={root}"));
+    let numbers = files.iter().map(Index::to_string).collect::<Vec<_>>().join(",");
+    let files = (!files.is_empty()).then(|| format!("+roundtable/files={numbers}"));
+    let tags = thread.into_iter().chain(in_room).chain(files).collect::<Vec<_>>().join(";");
     ChatText { tags: &tags, text, ..ChatText::default() }.to_string()
 }
 
@@ -92,8 +95,8 @@ impl Bot<'_, '_> {
         KeyedId { key: self.digest(&["key", key]), message: self.digest(parts) }
     }
 
-    /// Sends a CHAT with `content`, and returns its index when it is acknowledged. Makes the room if there is none.
-    pub(super) fn post(
+    /// Sends a CHAT with `content` to a room that exists, and returns its index when it is acknowledged.
+    pub(super) fn say(
         &mut self,
         room: &str,
         content: &str,
@@ -101,22 +104,49 @@ impl Bot<'_, '_> {
     ) -> Result<Index, ApiError> {
         let id = key.map_or_else(new_id, |key| key.with(&new_id()));
         let chat = Message::of(Kind::Chat, &*self.name).with_id(id).in_room(room);
-        let chat = Message { content: content.into(), ..chat };
-        let ack = match self.ask(chat.clone()) {
+        let ack = self.ask(Message { content: content.into(), ..chat })?;
+        ack.seq
+            .ok_or_else(|| ApiError::new("NOT_READY", "the message is stored, but its id is lost"))
+    }
+
+    /// The same, but makes the room if there is none.
+    pub(super) fn post(
+        &mut self,
+        room: &str,
+        content: &str,
+        key: Option<KeyedId>,
+    ) -> Result<Index, ApiError> {
+        match self.say(room, content, key) {
             // A JOIN_ROOM makes the room, or says why the bot may not enter it.
             Err(error) if error.code() == "NOT_FOUND" && !room.contains('+') => {
                 let join = Message::of(Kind::JoinRoom, "").in_room(room);
                 self.ask(join.with_content(&json!({ "history": 0 })))?;
-                let ack = self.ask(chat);
+                let index = self.say(room, content, key);
                 if self.ask(Message::of(Kind::LeaveRoom, "").in_room(room)).is_err() {
                     self.client.log_out();
                 }
-                ack
+                index
             }
-            ack => ack,
-        };
-        ack?.seq
-            .ok_or_else(|| ApiError::new("NOT_READY", "the message is stored, but its id is lost"))
+            index => index,
+        }
+    }
+
+    /// Refuses a reply that would become an ordinary message, because `room` has no message `root`.
+    pub(super) fn must_have_thread(&mut self, room: &str, root: Index) -> Result<(), ApiError> {
+        let asked = ThreadRequest { index: root, after: Some(NUMBER_MAX - 1) };
+        let answer = self.ask(Message::of(Kind::Thread, "").in_room(room).with_content(&asked));
+        answer.map(drop).map_err(|error| match error.code() {
+            "NOT_FOUND" => self.must_know(room).err().unwrap_or_else(|| {
+                ApiError::new("NOT_FOUND", "the room has no message with the id in thread")
+            }),
+            _ => error,
+        })
+    }
+
+    /// The request that deletes the message with this index and id.
+    pub(super) fn deletion(room: &str, index: Index, message_id: String) -> Message {
+        let deletion = Deletion { target: message_id, session: None, index: Some(index) };
+        Message::of(Kind::Delete, "").in_room(room).with_content(&deletion)
     }
 }
 
@@ -124,13 +154,9 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (key, thread) = (call.key()?, call.number("thread")?);
     let (mut bot, draft) = draft_of(call)?;
     let room = bot.place(room)?;
-    let content = match draft.thread.or(thread) {
-        Some(root) if draft.in_room => {
-            let tags = &format!("+draft/reply={root};{}", ChatText::IN_ROOM);
-            ChatText { tags, text: &draft.text, ..ChatText::default() }.to_string()
-        }
-        thread => content(&draft.text, thread, None),
-    };
+    let thread = draft.thread.or(thread);
+    thread.map_or(Ok(()), |root| bot.must_have_thread(&room, root))?;
+    let content = content(&draft.text, thread.map(|root| (root, draft.in_room)), &[]);
     let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
     let index = bot.post(&room, &content, key)?;
     Ok(created(&mut bot, &room, index, &draft.text))
@@ -208,9 +234,7 @@ pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, Ap
         Err(error) if error.code() == "NOT_FOUND" && change.key.is_some() => (new_id(), false),
         said => said.map(|said| (said.message_id, said.sender_id != bot.name))?,
     };
-    let deletion = Deletion { target, session: None, index: Some(index) };
-    let request = Message::of(Kind::Delete, "").in_room(room).with_content(&deletion);
-    match change.make(&mut bot, request, "") {
+    match change.make(&mut bot, Bot::deletion(&room, index, target), "") {
         Err(error) if error.code() == "NOT_FOUND" && is_of_other => {
             Err(ApiError::new("NOT_YOURS", "only its sender and moderators delete a message"))
         }

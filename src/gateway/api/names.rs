@@ -29,7 +29,7 @@ impl Bot<'_, '_> {
         found.map_or(id, Ok)
     }
 
-    fn resolve(&mut self, of: Sought, text: &str) -> Result<Option<String>, ApiError> {
+    pub(super) fn resolve(&mut self, of: Sought, text: &str) -> Result<Option<String>, ApiError> {
         // The name may just have been given at another server.
         self.catch_up()?;
         let found: Resolved = content_of(&self.ask(Resolve::one(of, text, Prefer::Id))?)?;

@@ -3,7 +3,7 @@
 //! ```text
 //!   12,ci:15,lobby:12,t5f1c0a9e51d20b7c-1795236122960:0
 //!   │  └ in each room └ the stamp: the id of the cluster, and the log time when the event was sent
-//!   └ in the bot's conversations
+//!   └ in the bot's conversations, and in its own rooms if the stream lists none
 //! ```
 //!
 //! After a restore, indexes are used again for other entries. The stamp reveals that: the cluster has another id, or a message that the
@@ -11,8 +11,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use super::ApiError;
 use super::call::number_of;
@@ -24,8 +22,8 @@ use crate::domain::{ClusterId, Index};
 pub(crate) struct LogSince {
     pub(crate) cluster: ClusterId,
     pub(crate) applied: Index,
-    /// The present log time, which the server keeps up to date.
-    pub(crate) time_ms: Arc<AtomicU64>,
+    /// The present log time.
+    pub(crate) time_ms: u64,
     /// No message up to this index is later than that time.
     pub(crate) last_earlier: Index,
     /// The index of one of the first messages that are later.
@@ -62,6 +60,13 @@ impl Positions {
             }
         }
         Ok(positions)
+    }
+
+    /// All rooms are read up to `index`.
+    pub(super) fn advance(&mut self, index: Index) {
+        for position in self.rooms.values_mut().chain([&mut self.others]) {
+            *position = index.max(*position);
+        }
     }
 
     /// Where a stream of `rooms` goes on in `log`, and whether that has lost entries which the reader may have seen.

@@ -19,8 +19,41 @@ const LIMIT_MAX: u64 = 1000;
 const TEXTS_BYTES_MAX: usize = 4 << 20;
 
 impl Bot<'_, '_> {
-    fn page(&mut self, room: &str, asked: &HistoryRequest) -> Result<HistoryPage, ApiError> {
+    pub(super) fn page(
+        &mut self,
+        room: &str,
+        asked: &HistoryRequest,
+    ) -> Result<HistoryPage, ApiError> {
         content_of(&self.ask(Message::of(Kind::History, "").in_room(room).with_content(asked))?)
+    }
+
+    /// Up to `limit` messages between two indexes, the oldest first, and whether there are more. Without `after` they are the last ones.
+    pub(super) fn messages(
+        &mut self,
+        room: &str,
+        (after, before): (Option<Index>, Option<Index>),
+        limit: usize,
+    ) -> Result<(VecDeque<Message>, bool), ApiError> {
+        let goes_back = after.is_none();
+        // One more message shows whether there is another page.
+        let last = goes_back.then_some(limit as u32 + 1);
+        let mut asked = HistoryRequest { since: 0, after, before, last };
+        let (mut found, mut bytes, mut has_more) = (VecDeque::new(), 0, false);
+        loop {
+            let page = self.page(room, &asked)?;
+            bytes += page.messages.iter().map(|it| it.content.text().len()).sum::<usize>();
+            found.extend(page.messages);
+            while found.len() > limit || found.len() > 1 && bytes > TEXTS_BYTES_MAX {
+                let dropped = if goes_back { found.pop_front() } else { found.pop_back() };
+                bytes -= dropped.map_or(0, |it| it.content.text().len());
+                has_more = true;
+            }
+            if page.next.is_none() || has_more && !goes_back {
+                break;
+            }
+            (asked.after, asked.last) = (page.next, None);
+        }
+        Ok((found, has_more))
     }
 
     /// The message at `index`.
@@ -46,7 +79,7 @@ impl Bot<'_, '_> {
     }
 
     fn view(&self, msg: &Message) -> Value {
-        view::message(msg, msg.content.text(), msg.seq.and_then(|index| self.details.get(&index)))
+        view::message(msg, msg.seq.and_then(|index| self.details.get(&index)))
     }
 
     /// An answer with `messages`. `next` is the value for the parameter that asks for the following ones.
@@ -75,25 +108,8 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(ApiError::invalid(format!("limit must be from 1 to {LIMIT_MAX}")));
     }
-    let (room, limit, goes_back) = (bot.place(room)?, limit as usize, after.is_none());
-    // One more message shows whether there is another page.
-    let last = goes_back.then_some(limit as u32 + 1);
-    let mut asked = HistoryRequest { since: 0, after, before, last };
-    let (mut found, mut bytes, mut has_more) = (VecDeque::new(), 0, false);
-    loop {
-        let page = bot.page(&room, &asked)?;
-        bytes += page.messages.iter().map(|it| it.content.text().len()).sum::<usize>();
-        found.extend(page.messages);
-        while found.len() > limit || found.len() > 1 && bytes > TEXTS_BYTES_MAX {
-            let dropped = if goes_back { found.pop_front() } else { found.pop_back() };
-            bytes -= dropped.map_or(0, |it| it.content.text().len());
-            has_more = true;
-        }
-        if page.next.is_none() || has_more && !goes_back {
-            break;
-        }
-        (asked.after, asked.last) = (page.next, None);
-    }
+    let (room, goes_back) = (bot.place(room)?, after.is_none());
+    let (found, has_more) = bot.messages(&room, (after, before), limit as usize)?;
     let edge = if goes_back { found.front() } else { found.back() };
     Ok(json(200, &bot.list(&found, edge.and_then(|it| it.seq).filter(|_| has_more))).into())
 }

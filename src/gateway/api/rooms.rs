@@ -1,4 +1,4 @@
-//! Lists, makes, changes and leaves rooms, and lists their members.
+//! Lists, makes, changes, joins and leaves rooms, and lists and invites their members.
 
 use serde_json::{Value, json};
 
@@ -7,10 +7,15 @@ use super::call::{Call, must_be_single};
 use super::messages::Change;
 use super::{Answer, ApiError, json};
 use crate::domain::content::membership::{Listing, RoomChange};
-use crate::domain::content::{ClusterStatus, People, RoomList, RoomStatus, StatusRequest};
+use crate::domain::content::{
+    ClusterStatus, Follow, HistoryRequest, ListedRoom, People, RoomList, RoomStatus, StatusRequest,
+};
 use crate::domain::{Kind, Message};
 use crate::input::json::{BODY_VALUES_MAX, parse};
 use crate::input::text::decode;
+
+/// What a request can set.
+const FIELDS: [&str; 5] = ["title", "description", "private", "archived", "default"];
 
 pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = StatusRequest { after: call.text("after")? };
@@ -39,20 +44,49 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
                 answer => content_of::<RoomList>(&answer?)?.rooms.pop(),
             };
         }
-        let about = about.unwrap_or_default();
-        rooms.push(json!({
-            "name": room.room_id,
-            "title": if about.title.is_empty() { &room.room_id } else { &about.title },
-            "description": about.description,
-            "topic": room.topic.map(|it| it.text),
-            "messages": room.messages,
-            "members": about.members,
-            "private": about.private,
-            "default": about.default,
-            "archived": about.writers.as_deref() == Some("nobody"),
-        }));
+        rooms.push(view(&room, &about.unwrap_or_default()));
     }
     Ok(json(200, &json!({ "rooms": rooms, "next": status.next })).into())
+}
+
+fn view(room: &RoomStatus, about: &ListedRoom) -> Value {
+    json!({
+        "name": room.room_id,
+        "title": if about.title.is_empty() { &room.room_id } else { &about.title },
+        "description": about.description,
+        "topic": room.topic.as_ref().map(|topic| &topic.text),
+        "messages": room.messages,
+        "members": about.members,
+        "is_member": about.followed,
+        "private": about.private,
+        "default": about.default,
+        "archived": about.writers.as_deref() == Some("nobody"),
+    })
+}
+
+impl Bot<'_, '_> {
+    /// How the bot sees a room or a conversation that it may read.
+    pub(super) fn outline(&mut self, room: &str) -> Result<ListedRoom, ApiError> {
+        self.page(room, &HistoryRequest { before: Some(0), ..HistoryRequest::default() })?;
+        let mut list: RoomList =
+            content_of(&self.ask(Message::of(Kind::Rooms, "").in_room(room))?)?;
+        Ok(list.rooms.pop().unwrap_or_default())
+    }
+
+    /// The topic of `room`, and the number of its messages.
+    pub(super) fn room_status(&mut self, room: &str) -> Result<RoomStatus, ApiError> {
+        let status: ClusterStatus =
+            content_of(&self.ask(Message::of(Kind::Status, "").in_room(room))?)?;
+        let found = status.rooms.into_iter().find(|found| found.room_id == room);
+        Ok(found.unwrap_or_else(|| RoomStatus { room_id: room.into(), ..RoomStatus::default() }))
+    }
+}
+
+pub(super) fn one(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let mut bot = call.bot()?;
+    let room = bot.room(room)?;
+    let about = bot.outline(&room)?;
+    Ok(json(200, &view(&bot.room_status(&room)?, &about)).into())
 }
 
 /// The change in `body`, which is JSON whatever its media type.
@@ -63,9 +97,11 @@ pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
     let Value::Object(mut fields) = body else {
         return Err(ApiError::invalid("the body must be an object"));
     };
-    fields.retain(|name, _| {
-        ["title", "description", "private", "archived", "default"].contains(&&**name)
-    });
+    let is_empty = fields.is_empty();
+    fields.retain(|name, _| FIELDS.contains(&&**name));
+    if fields.is_empty() && !is_empty {
+        return Err(ApiError::invalid(format!("the body has none of {}", FIELDS.join(", "))));
+    }
     serde_json::from_value(fields.into()).map_err(|_| {
         ApiError::invalid(
             "title and description are strings; private, archived and default are booleans",
@@ -100,6 +136,30 @@ pub(super) fn change(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (mut bot, wanted) = change_of(call)?;
     let request = Message::of(Kind::Room, "").in_room(bot.room(room)?).with_content(&wanted);
     change.make(&mut bot, request, &json!(wanted).to_string())
+}
+
+pub(super) fn join(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
+    let mut bot = call.bot()?;
+    let room = bot.room(room)?;
+    // A FOLLOW of such a room is acknowledged, and has no effect.
+    if bot.outline(&room)?.as_admin {
+        return Err(ApiError::new(
+            "INVITE_NEEDED",
+            "an admin reads this room, but needs an invitation to join it",
+        ));
+    }
+    let request = Message::of(Kind::Follow, "").in_room(room).with_content(&Follow::default());
+    change.make(&mut bot, request, "")
+}
+
+pub(super) fn invite(call: &mut Call, room: &str, name: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
+    let mut bot = call.bot()?;
+    let (room, user) = (bot.room(room)?, bot.person(name)?.name);
+    let request =
+        Message::of(Kind::Invite, "").in_room(room).with_content(&json!({ "user": user }));
+    change.make(&mut bot, request, "")
 }
 
 pub(super) fn leave(call: &mut Call, room: &str) -> Result<Answer, ApiError> {

@@ -11,10 +11,12 @@ pub(super) fn time(ms: u64) -> String {
     format!("{:.3}", time.unwrap_or(jiff::Timestamp::MAX))
 }
 
-/// The message `msg`, which has this `content` and these `details`.
-pub(super) fn message(msg: &Message, content: &str, details: Option<&Update>) -> Value {
-    let (said, none) = (ChatText::parse(content), Update::default());
+/// The message `msg`, which has these `details`.
+pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
+    let (said, none) = (ChatText::parse(msg.content.text()), Update::default());
     let details = details.unwrap_or(&none);
+    let context = details.context.clone().unwrap_or_default();
+    let mentions = [context.mentions, context.groups].concat();
     let kind = match said.kind {
         TextKind::Words => "text",
         TextKind::Action => "action",
@@ -29,6 +31,8 @@ pub(super) fn message(msg: &Message, content: &str, details: Option<&Update>) ->
         "id": msg.seq,
         "room": msg.room_id,
         "sender": msg.sender_id,
+        "is_bot": context.is_bot,
+        "mentions": mentions,
         "time": time(details.written_ms.or(msg.timestamp).unwrap_or(0)),
         "kind": kind,
         "text": said.text,

@@ -37,6 +37,7 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Resolve
         | T::Mail => "ANSWERS",
         T::Home | T::Rooms | T::People => "ANSWERS ACCEPTS",
+        T::Command => "SENT_ONCE ACCEPTS",
         T::Update | T::Typing | T::Presence => "ACCEPTS",
         // The session has code of its own for the first of these, and never sees the others.
         T::ClientJoin
@@ -76,6 +77,8 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Upgrade
         | T::Migrate
         | T::Rules0_6
+        | T::Events
+        | T::Delivered
         | T::Site
         | T::Certificate
         | T::Settings => "",

@@ -13,8 +13,8 @@ const HEADERS_MAX: usize = 64;
 const IRC_PROTOCOLS: [&str; 2] = ["text.ircv3.net", "binary.ircv3.net"];
 
 /// The headers that only the HTTP API reads.
-const API_HEADERS: [&str; 4] =
-    ["authorization", "content-type", "idempotency-key", "last-event-id"];
+const API_HEADERS: [&str; 5] =
+    ["authorization", "content-type", "idempotency-key", "last-event-id", "x-forwarded-proto"];
 
 /// How the end of a body is found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -140,7 +140,7 @@ impl Response {
     }
 
     /// Upgrades the connection to WebSocket, if the request asks for that.
-    pub(super) fn upgrade(request: &Request) -> Self {
+    pub(in crate::gateway) fn upgrade(request: &Request) -> Self {
         let Some(key) = &request.web_socket_key else {
             let response = Self::text(426, NO_UPGRADE.into()).with_header("Upgrade", "websocket");
             return response.with_header("Sec-WebSocket-Version", "13");
@@ -165,7 +165,7 @@ impl Response {
         self
     }
 
-    pub(super) fn is_upgrade(&self) -> bool {
+    pub(in crate::gateway) fn is_upgrade(&self) -> bool {
         self.status == 101
     }
 

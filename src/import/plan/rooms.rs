@@ -65,6 +65,7 @@ impl Planner<'_> {
                 members: outline.members.iter().cloned().collect(),
                 topic: outline.topic.clone(),
                 archived: outline.archived,
+                slack_id: self.slack_id(&room.id, ['C', 'G']),
             }));
             (name, Runs::default())
         });

@@ -146,6 +146,7 @@ impl ReplicatedStorage {
             T::Room => self.of_user(entry, |it, id| it.edit_rooms().change_room(entry, id)),
             T::Pin => self.of_account(entry, |it, id| it.edit_messages().pin(entry, id)),
             T::Mark => self.of_account(entry, |it, _| it.edit_marks().mark(entry)),
+            T::Delivered => self.of_account(entry, |it, id| it.people.note_delivered(entry, id)),
             T::Timer => self.of_account(entry, |it, _| it.marks.change_timer(entry, it.now.ms)),
             T::Profile => self.of_account(entry, |it, _| it.edit_people().change_card(entry)),
             T::Team => self.of_account(entry, |it, id| it.edit_people().change_team(entry, id)),
@@ -183,6 +184,7 @@ impl ReplicatedStorage {
             T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
             T::Home | T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => return None,
+            T::Events | T::Command => return None,
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,

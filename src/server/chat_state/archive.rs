@@ -87,6 +87,7 @@ impl Archivist<'_> {
                 ),
 ("choices against mail about unread messages, which their owners must make again", id, it.own_address().is_some_and(|it| !it.collects)),
                 ("webhooks, which an admin must make again", id, it.webhooks().next().is_some()),
+                ("slash commands, which an admin must give again", id, self.0.people.commands().values().any(|command| command.bot == *id)),
             ]
         });
         let of_rooms = rooms.iter().map(|id| {

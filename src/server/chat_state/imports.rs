@@ -19,7 +19,7 @@ use super::messages::details::Details;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_4, V0_5};
+use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
@@ -35,6 +35,8 @@ use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
 mod extras;
 mod later;
+#[cfg(feature = "web")]
+mod slack_ids;
 
 /// One of [`Imports::earliest`] covers this many indexes.
 const SPAN: Index = 4096;
@@ -60,6 +62,9 @@ pub(crate) struct Imports {
     /// The groups, meeting services and timers, by their [keys](extras).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     extras: BTreeSet<String>,
+    /// The ids at Slack, by `@user` and `#room`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    slack_ids: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,8 +148,9 @@ impl Imports {
         person: ImportedPerson,
         seq: Index,
     ) -> Noted {
-        let ImportedPerson { source, name, exists, display_name, role, disabled, unrestricted } =
-            person;
+        let ImportedPerson {
+            source, name, exists, display_name, role, disabled, unrestricted, ..
+        } = person;
         if let Some((known, _)) = self.people.get(&source) {
             return if **known == *name { Ok(false) } else { Err(Denial::NameInUse) };
         }
@@ -183,7 +189,7 @@ impl Imports {
         room: ImportedRoom,
         seq: Index,
     ) -> Noted {
-        let ImportedRoom { source, name, readers, members, topic, archived, default } = room;
+        let ImportedRoom { source, name, readers, members, topic, archived, default, .. } = room;
         if let Some(known) = self.rooms.get(&source) {
             return if known.name == name { Ok(false) } else { Err(Denial::NameInUse) };
         }
@@ -292,21 +298,6 @@ impl Imports {
 }
 
 impl Overview<'_> {
-    /// The user name or the public room that an import from Slack has made of `id`.
-    #[cfg(feature = "web")]
-    pub(crate) fn imported_from_slack(self, id: &crate::slack_text::SlackId) -> Option<String> {
-        use crate::slack_text::SlackId;
-        let source = |kind, id| crate::domain::content::import::source_of("slack ", kind, id);
-        let ReplicatedStorage { imports, people, rooms, .. } = self.0;
-        match id {
-            SlackId::User(id) => imports.imported_name(people, &source("person", id)).cloned(),
-            SlackId::Room(id) => {
-                let room = imports.room_name(&source("room", id));
-                room.filter(|room| !rooms.is_private(room) && partners(room).is_none()).cloned()
-            }
-        }
-    }
-
     /// What only the last page of a survey has.
     pub(crate) fn end_of_survey(self) -> Survey {
         let imports = &self.0.imports;
@@ -394,6 +385,7 @@ impl ReplicatedStorage {
         let Some(item) = item else { return Effect::Nothing };
         self.trail.advance(self.now);
         let mut imports = std::mem::take(&mut self.imports);
+        let slack_id = item.slack_id().filter(|_| self.now.has_rules(V0_6));
         let (noted, news) = match item {
             I::Outline(room, it) => {
                 (imports.follow_outline(&mut self.edit_rooms(), &room, it), Effect::Managed)
@@ -427,6 +419,7 @@ impl ReplicatedStorage {
                 (imports.import_post(&mut self.edit_messages(), it, seq), Effect::Stored)
             }
         };
+        imports.slack_ids.extend(slack_id.filter(|_| noted == Ok(true)));
         self.imports = imports;
         noted.map_or_else(Effect::Refused, |is_news| if is_news { news } else { Effect::Duplicate })
     }

@@ -43,6 +43,7 @@ mod chain;
 mod editors;
 mod effect;
 pub(crate) mod enrolment;
+mod events;
 pub(crate) mod export;
 pub(crate) mod files;
 mod firing;

@@ -12,7 +12,8 @@
 //!
 //! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), the reminder about
 //! the people whom a scheduled message has missed, the orders and renewals of [certificates](super::certificates), the
-//! [retention](super::retention) that moves with a room, the readings of sites, and the return of a first site from a backup that is older than its links.
+//! [retention](super::retention) that moves with a room, the readings of sites, the return of a first site from a backup that is older than its links,
+//! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
 
 use self::RulesVersion::{V0_4, V0_5, V0_6};
 use super::imports::item_of;
@@ -21,6 +22,7 @@ use super::people::accounts::AccountEntry;
 use super::rooms::old_lists;
 use super::{Effect, Now, Overview, ReplicatedStorage};
 use crate::domain::content::Registration;
+use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::{AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
@@ -76,7 +78,9 @@ impl Overview<'_> {
     pub(crate) fn needs_rules_0_6(self, entry: &Message) -> bool {
         match entry.kind() {
             _ if self.0.now.has_rules(V0_6) => false,
-            Kind::Certificate | Kind::Login | Kind::Mail | Kind::Timer => true,
+            Kind::Certificate | Kind::Login | Kind::Mail | Kind::Timer | Kind::Delivered => true,
+            Kind::Team => matches!(entry.content.parse(), Ok(TeamChange::Command { .. })),
+            Kind::Import => item_of(entry).is_some_and(|item| item.slack_id().is_some()),
             Kind::Read => !self.0.sites.is_empty(),
             Kind::Site => super::sites::needs_rules_0_6(entry),
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {

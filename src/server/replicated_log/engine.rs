@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::commands::account::operator_session;
-
+use super::commands::bot_command::Relay;
 use super::commands::{handler_of, must_all_run};
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
@@ -124,6 +124,11 @@ impl Engine for LogEngine {
             kind @ (Kind::Typing | Kind::Site) => {
                 (kind == Kind::Typing).then(|| self.show_typing(core, msg, step));
                 sites::hear(self, core, (&msg.sender_id, msg), step);
+                Ok(true)
+            }
+            Kind::Command => {
+                let (waiting, listeners) = (&mut self.services.commands, &self.listeners);
+                Relay { waiting, listeners, core, step }.take(&msg.sender_id, parse(msg)?);
                 Ok(true)
             }
             Kind::Heartbeat => {
@@ -249,6 +254,7 @@ impl Engine for LogEngine {
 
     fn tick(&mut self, core: &mut Core, step: &Step) {
         self.check_log(core, step);
+        self.services.commands.expire(&core.server_id, step);
         core.note_history_memory(self.storage.memory_bytes());
     }
 

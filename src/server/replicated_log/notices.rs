@@ -1,25 +1,30 @@
-//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE, HOME and PRESENCE.
+//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE and COMMAND.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
 use super::commands::audit::note_visit;
+use super::queries::events::EventReaders;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::{ConnId, Frames};
-use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::messages::revisions::as_update;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::{Core, Request};
 use crate::server::step::Step;
 
 /// CLIENT_JOIN, beside [`Accepts`].
-#[derive(Deserialize)]
-struct AllChanges {
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Wishes {
     /// Whether the client acts on changes. A history then has them also for the messages that it sends in their present state.
     all_changes: bool,
+    /// Whether each message of an answer has an UPDATE with its [context](crate::domain::content::bots::Context).
+    context: bool,
 }
 
 /// Who is told of news.
@@ -29,8 +34,10 @@ pub(super) struct Listeners {
     accepted: BTreeMap<ConnId, Vec<Kind>>,
     /// The connections that use rooms without joining them, and so are told nothing of these.
     visitors: BTreeSet<ConnId>,
-    /// The connections that have asked for [`AllChanges`].
+    /// The connections with each of the [`Wishes`].
     pub(super) of_all_changes: BTreeSet<ConnId>,
+    of_context: BTreeSet<ConnId>,
+    pub(super) event_readers: EventReaders,
     pub(super) watching: Watching,
 }
 
@@ -41,9 +48,9 @@ impl Listeners {
         if request.msg.content.parse().is_ok_and(|Visits { visits }| visits) {
             self.visitors.insert(request.conn);
         }
-        if request.msg.content.parse().is_ok_and(|AllChanges { all_changes }| all_changes) {
-            self.of_all_changes.insert(request.conn);
-        }
+        let Wishes { all_changes, context } = request.msg.content.parse().unwrap_or_default();
+        self.of_all_changes.extend(all_changes.then_some(request.conn));
+        self.of_context.extend(context.then_some(request.conn));
         let is_named = |it: &&Kind| accepts.iter().any(|name| name == it.as_str());
         if !accepts.is_empty() {
             self.accepted
@@ -57,6 +64,8 @@ impl Listeners {
         self.visitors.remove(&conn);
         self.watching.forget(conn);
         self.of_all_changes.remove(&conn);
+        self.of_context.remove(&conn);
+        self.event_readers.forget(conn);
     }
 
     pub(super) fn is_visitor(&self, conn: ConnId) -> bool {
@@ -92,14 +101,19 @@ impl Listeners {
         self.send(self.accepted.keys().copied(), &Message::of(kind, core.server_id.as_str()), step);
     }
 
-    /// Tells the clients of accounts whose rooms or inbox the applied entries have changed, and those that show all members of a room.
+    /// Tells the clients of accounts whose rooms or inbox the applied entries after the index `before` have changed, and those that show all members of a room.
     pub(super) fn tell_changed_accounts(
-        &self,
+        &mut self,
         storage: &mut ReplicatedStorage,
+        before: Index,
         core: &mut Core,
         step: &Step,
     ) {
         let users = storage.marks.take_changed_accounts();
+        for conn in self.event_readers.take_due(storage, before, &users) {
+            let notice = Message::of(Kind::Events, core.server_id.as_str());
+            step.cm.send_to_conn(conn, &notice.to_frame());
+        }
         if !users.is_empty() {
             end_forbidden_watches(storage, core);
         }
@@ -158,10 +172,14 @@ pub(super) fn send_messages<'a>(
 ) -> Read<()> {
     let Request { conn, user, step, .. } = request;
     let wanted = engine.listeners.accepts(conn, Kind::Update).then(|| messages.clone());
-    let updates = wanted
-        .into_iter()
-        .flatten()
-        .map(|(room_id, at)| engine.storage.messages.update_of(room_id, at));
+    let (storage, has_context) = (&engine.storage, engine.listeners.of_context.contains(&conn));
+    let updates = wanted.into_iter().flatten().map(|(room_id, at)| {
+        if !has_context {
+            return storage.messages.update_of(room_id, at);
+        }
+        let Some(said) = storage.messages.message(room_id, at)? else { return Ok(None) };
+        Ok(Some(as_update(&said, Overview(storage).details_in_context(user, &said)?)))
+    });
     for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
         step.cm.send_to_conn(conn, &update.to_frame());
     }

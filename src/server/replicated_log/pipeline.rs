@@ -255,7 +255,7 @@ impl LogEngine {
             core.agenda.note_progress();
         }
         self.send_applied(core, &mut unsent, step);
-        self.listeners.tell_changed_accounts(&mut self.storage, core, step);
+        self.listeners.tell_changed_accounts(&mut self.storage, before, core, step);
         core.tell_departures(step);
         self.pump_feeds(core, step);
         self.keep_up(core, step);

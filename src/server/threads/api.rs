@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 
 use super::Shell;
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, Named};
 use crate::domain::{Token, TokenId};
 use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::web::transfer::Files;
@@ -101,6 +101,19 @@ impl Server for ApiLink<'_> {
         })
     }
 
+    fn id_at_slack(&self, named: Named, name: &str) -> Option<String> {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            Overview(&node.log_engine()?.storage).id_at_slack(named, name)
+        })
+    }
+
+    fn token_ids(&self, name: &str) -> Vec<TokenId> {
+        let status = self.shell.step_in_turn(self.conn, |node, _| {
+            Some(node.log_engine()?.storage.account(name)?.status(name))
+        });
+        status.into_iter().flat_map(|account| account.tokens).map(|token| token.id).collect()
+    }
+
     fn log_since(&self, left_ms: u64) -> Option<LogSince> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let engine = node.log_engine()?;
@@ -110,7 +123,7 @@ impl Server for ApiLink<'_> {
             Some(LogSince {
                 cluster: engine.log.cluster_id()?,
                 applied: engine.storage.applied(),
-                time_ms: engine.feeds.share_log_time(&engine.storage).clone(),
+                time_ms: engine.storage.log_time_ms(),
                 last_earlier: then.up_to,
                 // A message from the future had a wrong clock.
                 first_later: Some(then.next).filter(|next| *next <= now.up_to),

@@ -38,6 +38,12 @@ pub(crate) enum Way {
     Emoji,
     /// What the page draws in place of a link to a message.
     Quotation,
+    /// The events of rooms that a bot lists.
+    Events,
+    /// The events of a bot that lists none, as in Socket Mode.
+    Memberships,
+    /// Slack's Web API.
+    Slack,
 }
 
 /// A way, and a message such as `m7`, a room or a person that is shown there.
@@ -141,12 +147,17 @@ impl Chat {
             self.messages.values().filter(|it| it.root == Some(number)).count().into();
         ways.push((Way::History, Promise::Must, whole));
         ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));
+        ways.push((Way::Slack, must_if(message.root.is_none()), Value::Null));
         // A reply may be told to those who follow its thread.
         let told = person.inbox.get(&number).copied().or(message.root.map(|_| Promise::May));
+        let is_member = self.rooms.get(place).is_none_or(|room| room.members.contains_key(who));
         let promises = [
             (Way::Live, Some(Promise::Must)),
             (Way::Invitation, Some(Promise::May)),
             (Way::Api, Some(Promise::Must)),
+            (Way::Events, Some(Promise::Must)),
+            // What was written before an invitation is no event.
+            (Way::Memberships, is_member.then_some(must_if(partners(place).is_some()))),
             (Way::Mail, self.mails(who, number, message)),
             (Way::Search, Some(Promise::Must)),
             (Way::Quotation, Some(Promise::Must)),

@@ -127,6 +127,7 @@ function stop(goesOn) {
   titles.clear();
   for (const known of [people, roomNames, shownNames]) known.forget();
   forgetHome();
+  $("bot-replies").replaceChildren();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
   haltUploads();

@@ -133,7 +133,7 @@ impl Marks {
         }
     }
 
-    pub(super) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
+    pub(crate) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
         static NOBODY: BTreeSet<String> = BTreeSet::new();
         self.followers.get(room_id).unwrap_or(&NOBODY)
     }

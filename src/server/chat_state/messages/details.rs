@@ -142,7 +142,7 @@ impl Details {
     }
 
     /// What clients are told.
-    pub(super) fn to_update(&self) -> Update {
+    pub(crate) fn to_update(&self) -> Update {
         let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, imported, .. } =
             self.clone();
         let replies = self.replies.len() as u64;

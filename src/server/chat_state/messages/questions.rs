@@ -1,6 +1,7 @@
 //! Small questions about the stored messages.
 
 use super::MessageStorage;
+use crate::domain::content::bots::Moment;
 use crate::domain::content::{HistoryRequest, HistoryStart};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::store::{Key, MessageStore, Read, Seek};
@@ -14,6 +15,19 @@ impl MessageStorage {
     /// The message at the index `seq` of `room_id`, or its tombstone.
     pub(crate) fn message(&self, room_id: &str, seq: Index) -> Read<Option<Message>> {
         Ok(self.find(room_id, Key::Index(seq))?.pop())
+    }
+
+    /// The moment of the message or tombstone at the index `seq`.
+    pub(crate) fn moment_of(&self, room_id: &str, seq: Index) -> Read<Option<Moment>> {
+        let found = self.find(room_id, Key::WithoutText(seq))?.pop();
+        let Some(ms) = found.and_then(|said| said.timestamp) else { return Ok(None) };
+        let same_time = self.ask(room_id, |room| room.indexes_at(ms))?;
+        Ok(Some(Moment(ms, same_time.partition_point(|index| *index < seq) as u64)))
+    }
+
+    /// The index of the message or tombstone with this moment.
+    pub(crate) fn index_at(&self, room_id: &str, Moment(ms, rank): Moment) -> Read<Option<Index>> {
+        Ok(self.ask(room_id, |room| room.indexes_at(ms))?.get(rank as usize).copied())
     }
 
     /// Whether `room_id` has or had messages.

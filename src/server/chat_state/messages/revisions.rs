@@ -228,7 +228,7 @@ impl MessageEditor<'_> {
 }
 
 /// `update` as a notice about `said`, a message or a tombstone.
-fn as_update(said: &Message, update: Update) -> Message {
+pub(crate) fn as_update(said: &Message, update: Update) -> Message {
     let update = Update { deleted: said.kind() != Kind::Chat, ..update };
     let notice = Message::of(Kind::Update, &*said.sender_id).with_id(&said.message_id);
     let notice = notice.in_room(&said.room_id).with_content(&update);

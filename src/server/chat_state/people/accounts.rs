@@ -20,6 +20,7 @@ use super::People;
 use super::keys::Keys;
 use super::sessions::Session;
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::bots::Delivery;
 use crate::domain::content::home::Card;
 use crate::domain::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
@@ -87,6 +88,9 @@ pub struct Account {
     /// Whether it has moved to another site, so that its tokens do not count here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_moved: bool,
+    /// How far its bot has handled the events of Socket Mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) delivery: Option<Box<Delivery>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,6 +172,7 @@ impl Account {
             needs_factor: false,
             came_as_bot: false,
             has_moved: false,
+            delivery: None,
         }
     }
 

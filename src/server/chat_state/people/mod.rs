@@ -10,6 +10,7 @@ use super::Now;
 use crate::domain::shown_names::ShownNames;
 
 pub mod accounts;
+pub(super) mod bots;
 pub(crate) mod cards;
 pub(super) mod former;
 pub(crate) mod groups;

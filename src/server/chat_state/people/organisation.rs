@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::People;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::Role;
+use crate::domain::content::bots::BotCommands;
 use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::domain::{Message, TokenId};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -27,6 +28,8 @@ pub(crate) struct Team {
     pub(super) groups: Groups,
     #[serde(skip_serializing_if = "String::is_empty")]
     meeting: String,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) commands: BotCommands,
 }
 
 impl People {
@@ -116,6 +119,12 @@ impl PeopleEditor<'_> {
                 };
                 self.people.set_meeting(url);
                 act
+            }
+            TeamChange::Command { name, command } => {
+                let bot = command.bot.clone();
+                let act = self.people.set_command(name, command)?;
+                self.note(&act, &bot);
+                return Ok(true);
             }
             TeamChange::Revoke { id } => {
                 invitations.remove(&id);

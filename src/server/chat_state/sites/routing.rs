@@ -174,6 +174,7 @@ impl Router<'_> {
                 Route::Local
             }
             T::Upload | T::CancelUpload | T::FileSynced | T::Timer | T::Audit => Route::Local,
+            T::Delivered => Route::Local,
             T::Noop | T::Forget | T::Erase | T::Upgrade | T::Migrate | T::Members | T::Site => {
                 Route::Local
             }
@@ -186,7 +187,7 @@ impl Router<'_> {
                 Route::Local
             }
             T::People | T::Download | T::Typing | T::Update => Route::Local,
-            T::Directory | T::Roster | T::Resolve => Route::Local,
+            T::Directory | T::Roster | T::Resolve | T::Events | T::Command => Route::Local,
             T::Presence | T::Resume | T::Hello | T::Ack | T::Error | T::Join | T::Sync => {
                 Route::Local
             }
@@ -229,6 +230,7 @@ impl Router<'_> {
             Kind::ClientLeave
             | Kind::JoinRoom
             | Kind::LeaveRoom
+            | Kind::Delivered
             | Kind::Read
             | Kind::ReadThread => true,
             _ => {

@@ -1,6 +1,9 @@
 //! FOLLOW and READ_THREAD: an account changes its list of rooms, or what is unread there. Its clients are told to ask again.
+//!
+//! DELIVERED is the read marker of a bot. It covers all rooms, and no client is told.
 
 use super::{Core, Handled, Handler, LogEngine, PLAIN, must_have_account};
+use crate::domain::content::bots::Delivered;
 use crate::domain::content::{Follow, ReadThread};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, parse};
@@ -10,6 +13,14 @@ use crate::server::core::limits::REQUEST_WORK;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 pub(super) const READ_THREAD: Handler = Handler { request: read_thread, ..PLAIN };
+pub(super) const DELIVERED: Handler = Handler {
+    request: |engine, core, request| {
+        check_id(request.msg)?;
+        must_have_account(&engine.storage, request)?;
+        engine.submit_note(core, request, request.entry(&parse::<Delivered>(request.msg)?), 0)
+    },
+    ..PLAIN
+};
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;

@@ -11,7 +11,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     check_id(request.msg)?;
     check_name(request.msg, "room name", &request.msg.room_id)?;
     if !engine.storage.moderates(request.session, &request.msg.room_id) {
-        core.must_be_member(request.session, request.msg)?;
+        engine.must_be_in(core, request)?;
     }
     let entry = request.entry(&parse::<Invite>(request.msg)?).in_room(&request.msg.room_id);
     // Each server then checks all its clients.

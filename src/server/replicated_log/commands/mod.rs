@@ -28,6 +28,7 @@ use crate::server::step::Step;
 pub(super) mod account;
 pub(super) mod audit;
 mod away;
+pub(super) mod bot_command;
 mod chat;
 mod create;
 pub(super) mod delete;
@@ -97,6 +98,9 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Mark => &mark::HANDLER,
         T::Timer => &timer::HANDLER,
         T::Typing => &typing::HANDLER,
+        T::Command => &bot_command::HANDLER,
+        T::Delivered => &follow::DELIVERED,
+        T::Events => &queries::events::HANDLER,
         T::Audit => &audit::HANDLER,
         T::Enrol => &enrol::HANDLER,
         T::Site => &super::sites::HANDLER,

@@ -1,4 +1,4 @@
-//! TEAM: an admin names the team, or manages its emoji, groups, meeting service and invitations for many. Whether it is one is decided when the entry is applied.
+//! TEAM: an admin names the team, or manages its emoji, groups, meeting service, slash commands and invitations for many. Whether it is one is decided when the entry is applied.
 
 use super::person::one_line;
 use super::{
@@ -6,6 +6,7 @@ use super::{
     must_have_account,
 };
 use crate::domain::content::ClientJoin;
+use crate::domain::content::bots::{BUILT_IN_COMMANDS, BotCommand};
 use crate::domain::content::home::{TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::login::Passwords;
 use crate::domain::emoji::own_name;
@@ -16,8 +17,8 @@ use crate::domain::{Kind, RequestError, Token, TokenId};
 use crate::input::{address::meeting_url, keyword};
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::people::groups::GROUP_MEMBERS_MAX;
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::login::by_address::names_address;
 use crate::server::replicated_log::login::proof::must_prove;
@@ -25,6 +26,7 @@ use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::services::files;
 
 const INVITATION_DAYS_MAX: u64 = 90;
+const HINT_BYTES_MAX: usize = 200;
 const USES_MAX: u32 = 10_000;
 const EMOJI_NAME: &str = "an emoji needs a name that no standard emoji has, of letters, digits, - and _, and of at most 100 bytes";
 const NO_PASSWORDS: &str = "such a link needs passwords, and this chat has only single sign-on";
@@ -62,6 +64,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 file,
             }
         }
+        TeamChange::Command { name, command: BotCommand { bot, hint } } => {
+            must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
+            let hint = one_line(msg, "a hint", &hint, HINT_BYTES_MAX)?;
+            let name = command_name(&name).map_err(|reason| invalid(msg, reason))?;
+            TeamChange::Command { name, command: BotCommand { bot, hint } }
+        }
         change => tidied(change).map_err(|it| invalid(msg, &it))?,
     };
     if let TeamChange::Invite { .. } = change {
@@ -71,6 +79,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
     engine.submit_note(core, request, request.entry(&change), core.presence.count_users())
+}
+
+/// The name of a slash command as it is stored, or what is wrong with it.
+fn command_name(typed: &str) -> Result<String, &'static str> {
+    let name = keyword(typed).trim_start_matches('/').to_string();
+    if BUILT_IN_COMMANDS.split(' ').any(|built_in| built_in == name) {
+        return Err("the page or the terminal has a command of this name; choose another one");
+    }
+    let is_valid = Name::is_valid(&name);
+    is_valid.then_some(name).ok_or("a command has a name like a user name, such as deploy")
 }
 
 /// A group or a meeting service as it is stored, or what is wrong with it.
@@ -97,9 +115,9 @@ pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if done.applied == Effect::Noted
-        && done.entry.content.parse().is_ok_and(|it: TeamChange| it.is_for_all())
-    {
+    let is_shown =
+        |change: TeamChange| change.is_for_all() || matches!(change, TeamChange::Command { .. });
+    if done.applied == Effect::Noted && done.entry.content.parse().is_ok_and(is_shown) {
         engine.listeners.ask_all_again(core, Kind::Home, done.step);
     }
 }

@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::private::{PRIVATE, replay_of, rooms_to_replay};
 use super::replay::{Entries, OrderedReplay};
@@ -41,8 +39,6 @@ pub(crate) struct Feeds {
     answers: BTreeMap<ReplayKey, Vec<Answer>>,
     /// The replays that have ended since `answers` was checked. Clients that do not read cost nothing.
     ended: Vec<ReplayKey>,
-    /// The log time, for gateways that read it without the node's lock. No entry that was sent to a session is later.
-    log_time_ms: Arc<AtomicU64>,
 }
 
 impl Feeds {
@@ -80,12 +76,6 @@ impl Feeds {
         }
         let from_session = self.answers.range((session.to_string(), String::new())..);
         from_session.take_while(|((its, _), _)| its == session).map(|(_, held)| held.len()).sum()
-    }
-
-    /// Brings the shared log time up to date, and returns it. Call it before an applied entry is sent.
-    pub(crate) fn share_log_time(&self, storage: &ReplicatedStorage) -> &Arc<AtomicU64> {
-        self.log_time_ms.store(storage.log_time_ms(), Ordering::Release);
-        &self.log_time_ms
     }
 
     /// Sends history to the sessions that wait for it, as much as their connections take and one step allows.
@@ -177,7 +167,6 @@ impl Feeds {
 impl LogEngine {
     /// Sends the next part of the histories, and the answers that need not wait any longer.
     pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
-        self.feeds.share_log_time(&self.storage);
         self.feeds.pump_replays(&self.storage, &self.listeners, core, step);
         for key in mem::take(&mut self.feeds.ended) {
             for answer in self.feeds.answers.remove(&key).unwrap_or_default() {

@@ -30,6 +30,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         home.card = account.card.as_deref().map_or_else(Card::default, Card::clone);
         home.groups = storage.rights().known_groups(user);
         home.meeting = storage.people.meeting().into();
+        home.commands.clone_from(storage.people.commands());
+        home.commands.retain(|_, command| storage.rights().may_know_user(user, &command.bot));
         core.charge_bytes(conn, home.groups.values().flatten().map(String::len).sum(), step);
         home.is_new = storage.marks.user_notes(user).is_none_or(|it| it.read.is_empty());
         home.saved = storage.marks.saved(user).map(|(_, index)| index).collect();

@@ -13,6 +13,7 @@ use crate::server::engine::{Engine, Reader};
 
 pub(super) mod account_rooms;
 pub(super) mod directory;
+pub(super) mod events;
 pub(super) mod feeds;
 mod followed_threads;
 pub(super) mod hints;

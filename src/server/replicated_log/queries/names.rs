@@ -2,6 +2,7 @@
 
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::RequestError;
+use crate::domain::content::bots::MomentRequest;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{invalid, parse};
@@ -21,6 +22,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     core.author_of(request)?;
     if let Ok(asked) = msg.content.parse() {
         return super::reach::request(engine, core, request, &asked);
+    }
+    if msg.content.parse::<MomentRequest>().is_ok() {
+        return (super::events::LOCATE.request)(engine, core, request);
     }
     let Resolve { of, names, prefer } = parse(msg)?;
     if names.len() > NAMES_MAX {

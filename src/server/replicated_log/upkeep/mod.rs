@@ -153,7 +153,6 @@ impl LogEngine {
 
     /// Notes an entry that was applied.
     pub(super) fn note_applied(&mut self, entry: &Entry) {
-        self.feeds.share_log_time(&self.storage);
         self.upkeep.compaction.note_applied(entry);
         self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
     }

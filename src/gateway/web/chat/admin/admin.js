@@ -1,7 +1,8 @@
-// The dialog for admins: people, the team, its groups and emoji, webhooks and the audit trail. The servers check each request.
+// The dialog for admins: people, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
 
 import { askWithProof } from "../account/proof.js";
 import { auditView } from "./admin_audit.js";
+import { commandsView } from "./admin_commands.js";
 import { emojiView } from "./admin_emoji.js";
 import { groupsView } from "./admin_groups.js";
 import { home } from "../model/home.js";
@@ -119,6 +120,10 @@ export class Administration {
     this.sheet.show("Administration", async () => [this.#tabs("Webhooks"), ...(await webhooksView(this))]);
   }
 
+  showCommands() {
+    this.sheet.show("Administration", async () => [this.#tabs("Commands"), ...(await commandsView(this))]);
+  }
+
   showAudit() {
     this.sheet.show("Administration", async () => [this.#tabs("Audit"), ...(await auditView(this.ask))]);
   }
@@ -127,6 +132,7 @@ export class Administration {
     const tab = (name, show) => Object.assign(button(name, show, ""), { name: name.toLowerCase(), ariaCurrent: name === current ? "page" : null });
     const tabs = [tab("People", () => this.showPeople()), tab("Webhooks", () => this.showWebhooks())];
     if (home.isKept) tabs.splice(1, 0, tab("Team", () => this.showTeam()), tab("Groups", () => this.showGroups()), tab("Emoji", () => this.showEmoji()));
+    if (home.isKept) tabs.push(tab("Commands", () => this.showCommands()));
     return element("nav", {}, ...tabs, tab("Audit", () => this.showAudit()));
   }
 }

@@ -1,5 +1,6 @@
 // The commands that a message can begin with. They work as in the terminal client, which has more: src/cli/command.rs.
 
+import { home } from "../model/home.js";
 import { people } from "../model/people.js";
 import { isName } from "../text/text.js";
 
@@ -62,8 +63,10 @@ function doubted(words, { user, more }, needsSign) {
 }
 
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
-// {wish, user, words} for something that the page does, or {wrong} with a hint.
+// {wish, user, words} for something that the page does, {ofBot, words} for the command of a bot, or {wrong} with a hint.
 export function parse(line) {
+  const [, escape, name, words = ""] = /^(\/?)\/([\w-]+)(?:\s+([^]*))?$/.exec(line) ?? [];
+  if (home.commands.has(name)) return escape ? { text: line.slice(1) } : { ofBot: name, words };
   // A path such as /etc/hosts is no command.
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
   // Only before what would be a command is the first slash an escape.

@@ -1,6 +1,7 @@
 // What the composer suggests after "#" and "/". After a whole name it suggests nothing, so that Enter sends.
 
 import { askDirectory, labelOf } from "../model/directory.js";
+import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
 
 const COMMANDS = {
@@ -20,7 +21,8 @@ function offer(typed, choices) {
 /** @param {string} before */
 export function commandNames(before) {
   const commands = Object.entries(COMMANDS).filter(([name]) => !(chat.session?.hasAccount && OF_GUESTS.includes(name)));
-  return /^\/[a-z]*$/.test(before) ? offer(before, commands.map(([name, note]) => [`/${name}`, note])) : undefined;
+  const ofBots = [...home.commands].map(([name, { bot, hint }]) => [name, hint ?? `a command of @${bot}`]);
+  return /^\/[\w-]*$/.test(before) ? offer(before, [...ofBots, ...commands].map(([name, note]) => [`/${name}`, note])) : undefined;
 }
 
 /** @param {string} before */

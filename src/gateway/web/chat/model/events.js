@@ -4,6 +4,7 @@ import { noteRevision } from "../lists/loading.js";
 import { outdatedCopies } from "./offline_copy.js";
 import { ringFor, stopRinging } from "../shell/ringing.js";
 import { notify, readOut } from "../shell/attention.js";
+import { showBotReply } from "../messages/bot_commands.js";
 import { topicOf, wordsOf } from "../messages/commands.js";
 import { explain } from "../messages/jump.js";
 import { noteDeletion } from "../messages/linked.js";
@@ -192,6 +193,7 @@ export const roomHandlers = {
   message: onMessage,
   updated: onUpdated,
   typing: startsTyping,
+  botReply: showBotReply,
   deleted: ({ room, name, id, seq }) => {
     for (const copy of copiesOf(room)) copy.remove(name, id);
     noteRevision(room);

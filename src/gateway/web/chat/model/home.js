@@ -24,6 +24,8 @@ const fresh = () => ({
   groups: new Map(),
   /** What the link of a call begins with. Empty if the team has no meeting service. */
   meeting: "",
+  /** The slash commands of bots, by their names. @type {Map<string, {bot: string, hint?: string}>} */
+  commands: new Map(),
   /** @type {Card} */
   card: {},
   /** @type {Set<number>} */
@@ -47,7 +49,7 @@ async function load() {
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));
-  Object.assign(home, { isKept: chat.session?.hasAccount, hasStamps: Boolean(answer.link), version: home.version + 1, card, meeting, saved: new Set(saved) });
+  Object.assign(home, { isKept: chat.session?.hasAccount, hasStamps: Boolean(answer.link), version: home.version + 1, card, meeting, commands: new Map(Object.entries(answer.commands ?? {})), saved: new Set(saved) });
   changed();
 }
 

@@ -19,7 +19,7 @@ import { Silence } from "./silence.js";
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
-const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME"];
+const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME", "COMMAND"];
 const ANSWERS = ["AUDIT", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER", "RESOLVE", "TIMER", "MAIL"];
 
 export class Session {
@@ -215,7 +215,7 @@ export class Session {
     else if (type === "DELETE") this.#onDelete(message);
     else if (type === "UPDATE") this.#onUpdate(message);
     else if (type === "TYPING") this.#tell("typing", { room, name, root: message.content?.thread });
-    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell("outdated", { what: type });
+    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell(type === "COMMAND" ? "botReply" : "outdated", { what: type, name, text: message.content?.text });
     else if (ANSWERS.includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });

@@ -2,6 +2,7 @@
 
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
+import { runCommand } from "../messages/bot_commands.js";
 import { parse } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
@@ -278,7 +279,8 @@ function obey(line, uploads) {
     lookUp(name);
     return false;
   }
-  const { text, to, type, content, wish, user, words, wrong } = parse(line);
+  const { text, to, type, content, wish, user, words, ofBot, wrong } = parse(line);
+  if (ofBot) runCommand(ofBot, words, composer);
   if (wrong) warn(wrong);
   if (wish) grant(wish, user, words);
   if (type) act(chat.session.change(type, ["AWAY", "RENAME"].includes(type) ? undefined : chat.present.id, content));

@@ -121,6 +121,17 @@ impl Room {
         Ok(None)
     }
 
+    /// The indexes of the messages and tombstones with the time `ms`, in order.
+    pub(in super::super) fn indexes_at(&self, ms: u64) -> Read<Vec<Index>> {
+        let may_have = |head: &Head| head.has_times() && (head.ms.0..=head.ms.1).contains(&ms);
+        let mut indexes = Vec::new();
+        self.visit_parts(self.parts_after(0).filter(|at| may_have(self.head(*at))), 0, |row| {
+            indexes.extend((row.ms == ms && !row.is_bare()).then_some(row.seq));
+            true
+        })?;
+        Ok(indexes)
+    }
+
     /// Counts the entries after the index `after`.
     pub(in super::super) fn following(&self, after: Index) -> Read<Following> {
         let mut amount = super::Amount::default();

@@ -189,6 +189,7 @@ impl PeopleEditor<'_> {
     pub(crate) fn follow_rights(&mut self, name: &str) {
         self.people.index(name);
         self.people.end_invitations_of(name);
+        self.people.end_commands_if_removed(name);
         self.edit_rooms().follow_account(name);
     }
 

@@ -24,6 +24,8 @@ impl Account {
             card,
             display_name,
             keys,
+            // Its index belongs to the former site.
+            delivery: None,
             ..former
         };
     }

@@ -1,0 +1,148 @@
+//! Slack's Web API and Socket Mode, so that a team's own Slack bots run unchanged. `docs/use/bots.md` lists what is supported.
+//!
+//! ```text
+//!   POST /api/chat.postMessage           a method; its token is that of an account
+//!   GET  /api/slack/socket/TICKET        Socket Mode
+//!   POST /api/slack/response/TICKET      the `response_url` of a slash command
+//!   POST /api/slack/upload/files/…       the bytes of a file
+//! ```
+//!
+//! Like the rest of the [API](super), it only translates: each request runs in an ordinary session, and the server checks all rights.
+
+mod arguments;
+mod channels;
+mod chat;
+mod envelopes;
+mod failure;
+mod files;
+mod history;
+mod ids;
+mod mrkdwn;
+mod socket;
+mod ticket;
+mod unsettled;
+mod users;
+mod view;
+
+use std::io::Read;
+
+use serde_json::Value;
+
+use self::arguments::Arguments;
+use self::failure::{Failure, Outcome};
+use self::ids::Ids;
+use super::bot::Bot;
+use super::call::{Call, token_in, unread};
+use super::{Answer, json};
+
+/// What `auth.test` reports. A token has the rights of its account, whatever the scope.
+const SCOPES: &str = "app_mentions:read,channels:history,channels:read,chat:write,commands,connections:write,files:write,\
+    groups:history,groups:read,im:history,im:read,im:write,mpim:history,mpim:read,mpim:write,reactions:read,reactions:write,\
+    team:read,users:read";
+/// The longest body of a request that has its token in the body, in bytes. Anybody can send such a request.
+const ANONYMOUS_BYTES_MAX: u64 = 64 * 1024;
+
+/// One call of a method.
+struct Method<'a, 'b> {
+    bot: Bot<'a, 'b>,
+    args: Arguments,
+    ids: Ids<'a>,
+}
+
+type Handler = fn(&mut Method) -> Outcome<Value>;
+
+fn handler_of(method: &str) -> Option<Handler> {
+    Some(match method {
+        "auth.test" => users::identity,
+        "team.info" => users::team,
+        "users.info" => users::info,
+        "users.list" => users::list,
+        "conversations.list" => channels::list,
+        "conversations.info" => channels::info,
+        "conversations.open" => channels::open,
+        "conversations.history" => history::of_channel,
+        "conversations.replies" => history::of_thread,
+        "chat.postMessage" => chat::post,
+        "chat.update" => chat::update,
+        "chat.delete" => chat::delete,
+        "reactions.add" => |method| chat::react(method, false),
+        "reactions.remove" => |method| chat::react(method, true),
+        "files.getUploadURLExternal" => files::reserve,
+        "files.completeUploadExternal" => files::share,
+        "apps.connections.open" => socket::address,
+        _ => return None,
+    })
+}
+
+/// Answers `call` if its path is one of Slack's.
+pub(super) fn serve(call: &mut Call) -> Option<Answer> {
+    let head = call.head;
+    let path = head.request.path.strip_prefix("/api/")?.trim_start_matches('/');
+    let answer = match path.strip_prefix("slack/").and_then(|rest| rest.split_once('/')) {
+        Some(("socket", ticket)) => socket::serve(call, ticket),
+        Some(("response", ticket)) => socket::respond(call, ticket),
+        Some(("upload", path)) => files::receive(call, path),
+        _ if path == "v1" || path.contains('/') => return None,
+        _ => {
+            let response = match call_method(call, path) {
+                Ok(mut answer) => {
+                    answer["ok"] = true.into();
+                    json(200, &answer)
+                }
+                Err(failure) => failure.to_response(200),
+            };
+            Ok(response.with_header("x-oauth-scopes", SCOPES).into())
+        }
+    };
+    // These addresses are not called through an SDK's client, which would look into the body.
+    Some(answer.unwrap_or_else(|failure| failure.to_response(failure.own_status()).into()))
+}
+
+/// The address under which the client has reached the chat, such as `https://chat.example.org`.
+fn base_of(call: &Call) -> String {
+    let is_proxied_tls = call.head.header("x-forwarded-proto") == Some("https");
+    let scheme = if call.client.conn.is_encrypted() || is_proxied_tls { "https" } else { "http" };
+    format!("{scheme}://{}", call.head.request.host.as_deref().unwrap_or_default())
+}
+
+fn call_method(call: &mut Call, name: &str) -> Outcome<Value> {
+    let unknown = || Failure::new("unknown_method", "Roundtable does not have this method");
+    let handler = handler_of(name).ok_or_else(unknown)?;
+    let (base, query, media_type) = (base_of(call), &call.head.query, call.media_type());
+    let (bot, args) = if call.bearer().is_ok() {
+        let (bot, body) = call.bot_and_body(call.token()?)?;
+        let args =
+            bot.client.seats.parse(&body, |body| Arguments::parse(query, &media_type, body))?;
+        (bot, args)
+    } else {
+        let mut body = Vec::new();
+        call.body.take(ANONYMOUS_BYTES_MAX + 1).read_to_end(&mut body).map_err(unread)?;
+        let fits = body.len() as u64 <= ANONYMOUS_BYTES_MAX;
+        let parse = |body: &[u8]| Arguments::parse(query, &media_type, body);
+        let args = fits.then(|| call.client.seats.parse(&body, parse)).transpose()?;
+        let advice = "send the token as `Authorization: Bearer TOKEN`, or in a body of up to 64 KiB; a URL must not have it";
+        let missing = || Failure::new("not_authed", advice);
+        let args = args.ok_or_else(missing)?;
+        let token = token_in(&args.text("token").ok_or_else(missing)?);
+        (call.client.bot(token.ok_or_else(super::ApiError::invalid_token)?)?, args)
+    };
+    let ids = Ids::new(bot.client.server, &bot.name, base);
+    handler(&mut Method { bot, args, ids })
+}
+
+/// Parses `data` as each part of a request, for the fuzzer.
+#[cfg(any(test, fuzzing))]
+pub(super) fn play(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    for media_type in ["application/json", "multipart/form-data", ""] {
+        let _ = Arguments::parse(&text, media_type, data).map(|args| args.list("blocks"));
+    }
+    if let Some(moment) = ids::moment_of(&text) {
+        assert_eq!(ids::moment_of(&ids::ts(moment)), Some(moment));
+    }
+    if let Some(name) = ids::name_in(&text, 'U') {
+        assert_eq!(ids::id_of('U', &name), text);
+    }
+    assert!(ticket::open(&text, 0, |_| vec![crate::domain::Token::new([0; 16]).id()]).is_none());
+    mrkdwn::of_markdown(&text, &crate::domain::content::bots::Context::default(), str::to_string);
+}

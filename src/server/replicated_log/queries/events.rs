@@ -1,0 +1,144 @@
+//! EVENTS: what has happened in the rooms and conversations of an account after an index, in the order of the log.
+//!
+//! ```text
+//!   bot ── EVENTS after 12 ──▶ server ── 15, 16, 21; until 21 ──▶ bot       the bot asks at its own pace
+//!   bot ◀── EVENTS, without an id ── server                                once, when one of its rooms has changed again
+//! ```
+//!
+//! A person's client joins each room, and is sent its messages. A bot asks instead. So its rooms follow its memberships, its rights are checked
+//! for each page, one index is its whole position, and a bot that does not ask costs nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::history::UNPACK_WORK;
+use super::{Request, not_ready};
+use crate::domain::content::bots::{
+    Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, MomentRequest,
+};
+use crate::domain::ids::partners;
+use crate::domain::request_checks::{invalid, parse};
+use crate::domain::{Index, RequestError};
+use crate::network::ConnId;
+use crate::server::chat_state::marks::FOLLOWED_MAX;
+use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
+use crate::server::chat_state::{Overview, ReplicatedStorage};
+use crate::server::core::presence::Presence;
+use crate::server::planted::ChatFault;
+use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
+
+pub(in crate::server::replicated_log) const HANDLER: Handler = Handler {
+    request: |engine, core, request| {
+        let Request { conn, session, user, msg, step } = request;
+        must_have_account(&engine.storage, request)?;
+        let asked: EventsRequest = parse(msg)?;
+        if asked.rooms.as_ref().is_some_and(|rooms| rooms.len() > FOLLOWED_MAX) {
+            return Err(invalid(msg, &format!("list at most {FOLLOWED_MAX} rooms")).into());
+        }
+        if engine.log.leader().is_none() && !engine.log.reads_alone() {
+            // The bot should go on at another server, and not wait here for events that cannot come.
+            return Err(not_ready(&msg.message_id, "this server has no leader"));
+        }
+        let may_read = |room_id: &str| engine.readable_after(core, session, room_id) < Index::MAX;
+        let page = page_of(&engine.storage, request, &asked, may_read);
+        let mut page = page.map_err(|_| engine.blocks.wait(request))?;
+        page.delivery = delivery_of(&engine.storage, &core.presence, request);
+        if asked.rooms.is_none() && !page.has_more {
+            engine.listeners.event_readers.0.insert(conn, user.into());
+        }
+        let answer = request.answer(core, &page).to_frame();
+        step.cm.send_to_conn(conn, &answer);
+        core.charge_told(conn, page.rooms.len() + page.events.len(), step);
+        core.charge_bytes(conn, answer.len(), step);
+        core.charge(conn, if page.events.is_empty() { 0 } else { UNPACK_WORK }, step);
+        Ok(())
+    },
+    ..PLAIN
+};
+
+/// RESOLVE with a moment.
+pub(super) const LOCATE: Handler = Handler {
+    request: |engine, core, request| {
+        let Request { conn, session, msg, step, .. } = request;
+        let (MomentRequest { moment }, room_id) = (parse(msg)?, &msg.room_id);
+        let after = engine.readable_after(core, session, room_id);
+        let found = (after < Index::MAX).then(|| engine.storage.messages.index_at(room_id, moment));
+        let found = found.transpose().map_err(|_| engine.blocks.wait(request))?.flatten();
+        core.charge(conn, UNPACK_WORK, step);
+        let (message_id, target) = (msg.message_id.clone(), moment.0.to_string());
+        let index = found.filter(|index| *index > after);
+        let index = index.ok_or(RequestError::NotFound { message_id, target })?;
+        request.reply(core, &Located { index });
+        Ok(())
+    },
+    ..PLAIN
+};
+
+/// The page for `asked`. `may_read` says whether the session may read a room now.
+fn page_of(
+    storage: &ReplicatedStorage,
+    Request { session, user, .. }: Request,
+    asked: &EventsRequest,
+    may_read: impl Fn(&str) -> bool,
+) -> Read<EventPage> {
+    let (state, after) = (Overview(storage), asked.after.unwrap_or(storage.applied()));
+    let own: BTreeMap<_, _> = state.own_rooms(user).filter(|_| asked.rooms.is_none()).collect();
+    let invitations = state.invitations(user);
+    let since = |room_id| invitations.get(room_id).map_or(after, |invited| after.max(*invited));
+    let mut rooms: Vec<(&String, Index)> = own.keys().map(|id| (*id, since(id))).collect();
+    let listed = asked.rooms.iter().flatten().filter(|(id, _)| partners(id).is_none());
+    rooms.extend(listed.map(|(room_id, after)| (room_id, *after)));
+    let (private_after, conversations) = storage.rights().readable_conversations(session, after);
+    rooms.extend(conversations.map(|room_id| (room_id, private_after)));
+    rooms.retain(|(room_id, after)| {
+        storage.messages.summary(room_id).is_some_and(|room| room.last > *after)
+            && (may_read(room_id) || ChatFault::OpenEvents.is_planted())
+    });
+    let page = state.events(user, &rooms)?;
+    let own = own.into_iter().filter(|(room_id, _)| storage.may_read(session, room_id));
+    Ok(EventPage { rooms: own.map(|(room_id, kind)| (room_id.clone(), kind)).collect(), ..page })
+}
+
+fn delivery_of(
+    storage: &ReplicatedStorage,
+    presence: &Presence,
+    Request { session, user, .. }: Request,
+) -> Option<DeliveryStatus> {
+    let delivery = storage.account(user)?.delivery.as_ref()?;
+    let by = match presence.get(&delivery.session) {
+        _ if delivery.session == session => Deliverer::ThisSession,
+        Some(other) if other.away_since.is_none() => Deliverer::OtherSession,
+        _ => Deliverer::Nobody,
+    };
+    Some(DeliveryStatus { index: delivery.index, by })
+}
+
+/// The connections that have read all events of their account's rooms, with that account.
+#[derive(Debug, Default)]
+pub(crate) struct EventReaders(BTreeMap<ConnId, String>);
+
+impl EventReaders {
+    pub(crate) fn forget(&mut self, conn: ConnId) {
+        self.0.remove(&conn);
+    }
+
+    /// Removes and returns the readers that should ask again: their rooms have entries after the index `before`, or they are among the
+    /// `changed` accounts. A conversation needs no notice, because its messages are sent to all sessions of its users.
+    pub(crate) fn take_due(
+        &mut self,
+        storage: &ReplicatedStorage,
+        before: Index,
+        changed: &BTreeSet<String>,
+    ) -> Vec<ConnId> {
+        if self.0.is_empty() || storage.applied() == before {
+            return Vec::new();
+        }
+        let rooms = storage.messages.history().rooms(WhichRooms::Changed { after: before });
+        let followers: Vec<_> = rooms.map(|room_id| storage.marks.followers_of(room_id)).collect();
+        if followers.is_empty() && changed.is_empty() {
+            return Vec::new();
+        }
+        let is_due = |user: &String| followers.iter().any(|users| users.contains(user));
+        let due = self.0.extract_if(.., |_, user| changed.contains(user) || is_due(user));
+        due.map(|(conn, _)| conn).collect()
+    }
+}

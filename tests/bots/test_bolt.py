@@ -1,0 +1,119 @@
+"""Bots of slack_bolt, and Alertmanager."""
+
+import json
+import os
+import re
+import sys
+import textwrap
+import urllib.request
+
+from slack_bolt import App
+from slack_bolt.adapter.socket_mode import SocketModeHandler
+
+from tests.bots.team import CHAT, TeamCase
+from tests.harness.browser import DIRECT
+from tests.harness.servers import ROOT, listens, until
+
+MENTIONS = 200
+
+
+def servers_of(client, name):
+    return {user["node"] for user in client.ask("USERS", content={"names": [name]})["content"]["users"]}
+
+
+class Bolt(TeamCase):
+    def connect(self, app, bot):
+        handler = SocketModeHandler(app, f"xapp-{bot.token}", ping_interval=2)
+        self.addCleanup(handler.close)
+        handler.connect()
+
+    def test_the_bot_of_the_manual(self):
+        bot, mika = self.bot("manual"), self.mika("hall")
+        [program] = re.findall(r"```python\n(.*?) *```", (ROOT / "docs/use/bots.md").read_text(), re.DOTALL)
+        env = {**os.environ, "SERVER": f"https://{CHAT}", "TOKEN": bot.token, "SSL_CERT_FILE": str(self.authority)}
+        self.start(sys.executable, "-c", textwrap.dedent(program), env=env)
+        mika.ask("TEAM", content={"kind": "command", "name": "deploy", "bot": "manual"})
+        mika.ask("INVITE", room_id="hall", content={"user": "manual"})
+
+        def is_served():
+            try:
+                return mika.ask("COMMAND", room_id="hall", content={"kind": "run", "name": "deploy", "text": "<v1>"})
+            except AssertionError as refusal:
+                self.assertRegex(str(refusal), "is not connected|has not answered")
+                return False
+
+        until("the bot has started", is_served)
+        self.assertEqual(mika.command_replies[-1], "Deploying <v1>")
+        mika.say("@manual hello", "hall")
+        until("the bot has answered", lambda: any(text.endswith("\x01At your service, @mika") for text in mika.heard()))
+
+    def test_a_bot_answers_reacts_uploads_and_replies_in_public(self):
+        bot, mika = self.bot("helper"), self.mika("ops", server=self.servers[2])
+        app = App(client=self.slack(bot))
+
+        @app.event("app_mention")
+        def mentioned(event, say, client):
+            client.reactions_add(channel=event["channel"], timestamp=event["ts"], name="thinking_face")
+            say(f"<@{event['user']}> said: {event['text']}", thread_ts=event["ts"])
+            client.files_upload_v2(channel=event["channel"], thread_ts=event["ts"], filename="build.log", content="all is well")
+
+        @app.command("/build")
+        def build(ack, respond, command):
+            ack(text="building", response_type="in_channel")
+            respond(f"*{command['text']}* is built")
+
+        self.connect(app, bot)
+        mika.ask("INVITE", room_id="ops", content={"user": "helper"})
+        mika.say("@helper **a** < b", "ops")
+        until("the file is there", lambda: any(text.endswith("build.log") for text in mika.heard()))
+        root, answer, upload = bot.ask(self.servers[1], "GET", "rooms/ops/messages")[1]["messages"]
+        self.assertEqual((root["reactions"], root["replies"]), ([{"emoji": "🤔", "by": ["helper"]}], 2))
+        self.assertEqual(answer["text"], "@mika said: @helper **a** < b")
+        self.assertEqual(bot.ask(self.servers[1], "GET", f"files/{upload['files'][0]['id']}")[1], b"all is well")
+
+        mika.ask("TEAM", content={"kind": "command", "name": "build", "bot": "helper"})
+        mika.ask("COMMAND", room_id="ops", content={"kind": "run", "name": "build", "text": "main"})
+        until("both replies have come", lambda: "building" in mika.heard() and mika.command_replies == ["**main** is built"])
+
+    def test_no_mention_is_missed_when_the_server_of_the_bot_is_killed(self):
+        bot, seen = self.bot("listener"), {}
+        app = App(client=self.slack(bot))
+        app.event("app_mention")(lambda event, body: seen.setdefault(event["text"].split()[-1], set()).add(body["event_id"]))
+        app.event("message")(lambda: None)
+        self.connect(app, bot)
+        watcher = self.mika("alarms")
+        watcher.ask("INVITE", room_id="alarms", content={"user": "listener"})
+        [victim] = until("only the socket is connected", lambda: len(nodes := servers_of(watcher, "listener")) == 1 and nodes)
+        victim = self.cluster.named(victim)
+        writer, other = self.bot("writer"), next(server for server in self.servers if server is not victim)
+
+        def is_posted(number):
+            return writer.ask(other, "POST", "rooms/alarms/messages", f"@listener {number}", {"Idempotency-Key": str(number)})[0] == 201
+
+        for number in range(MENTIONS):
+            if number == MENTIONS // 2:
+                until("the bot hears", lambda: seen)
+                victim.kill()
+                self.addCleanup(self.cluster.wait)
+                self.addCleanup(victim.start)
+            until("the mention is stored", lambda number=number: is_posted(number))
+        until("each mention has arrived", lambda: len(seen) == MENTIONS)
+        self.assertEqual({len(ids) for ids in seen.values()}, {1}, "a repeated event keeps its id")
+
+    def test_alertmanager_posts_to_the_channel_of_each_receiver(self):
+        bot, mika, folder = self.bot("alerts"), self.mika("disks", "nets"), self.cluster.folder
+        for room in ["disks", "nets"]:
+            mika.say("made", room)
+        http = {"tls_config": {"ca_file": str(self.authority)}, "authorization": {"credentials": bot.token}}
+        receiver = {"api_url": f"https://{CHAT}/api/chat.postMessage", "channel": "#{{ .GroupLabels.room }}", "http_config": http}
+        route = {"receiver": "chat", "group_by": ["room"], "group_wait": "0s"}
+        # JSON is YAML.
+        (folder / "config.yml").write_text(json.dumps({"route": route, "receivers": [{"name": "chat", "slack_configs": [receiver]}]}))
+        flags = [f"--config.file={folder}/config.yml", f"--storage.path={folder}", "--web.listen-address=127.0.0.1:9093"]
+        self.start("prometheus-alertmanager", *flags, "--cluster.listen-address=", "--log.level=warn")
+        until("Alertmanager listens", lambda: listens("127.0.0.1", 9093))
+        alerts = [{"labels": {"alertname": "Down", "room": room}} for room in ["disks", "nets"]]
+        DIRECT.open(urllib.request.Request("http://127.0.0.1:9093/api/v2/alerts", json.dumps(alerts).encode(), {"Content-Type": "application/json"})).close()
+        until("both alerts have arrived", lambda: len(mika.heard()) == 4)
+        for room in ["disks", "nets"]:
+            self.assertIn(f"[FIRING:1] {room}", bot.texts(self.servers[0], room)[1])

@@ -1,0 +1,117 @@
+"""slack_sdk's WebClient, and a client that is generated from our OpenAPI description."""
+
+import importlib
+import io
+import json
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from slack_sdk.errors import SlackApiError
+
+from tests.bots.team import CHAT, TeamCase, error_of
+from tests.harness import exports
+from tests.harness.servers import ROOT
+
+
+def texts(pages):
+    return [message["text"] for page in pages for message in page["messages"]]
+
+
+class WebApi(TeamCase):
+    FLAGS = ("--bytes-per-day", "1MiB")
+
+    def test_a_ts_names_one_message_at_each_server_and_after_a_restart(self):
+        bot, mika = self.bot("stamper"), self.mika("burst")
+        # One write, so that several messages get the same millisecond.
+        mika.send("".join(json.dumps({"type": "CHAT", "message_id": f"m{n}", "room_id": "burst", "content": str(n)}) + "\n" for n in range(150)).encode())
+        mika.say("end", "burst")
+
+        def stamps(server):
+            pages = self.slack(bot, server.ip).conversations_history(channel="#burst", limit=70)
+            return [(message["ts"], message["text"]) for page in pages for message in page["messages"]][::-1]
+
+        first, slack = stamps(self.servers[0]), self.slack(bot)
+        self.assertEqual(first, sorted(dict(first).items()))
+        self.assertEqual([text for _, text in first], [*map(str, range(150)), "end"])
+        self.assertLess(len({ts[:-3] for ts, _ in first}), len(first))
+        for inclusive, expected in [(False, ["11"]), (True, ["12", "11", "10"])]:
+            self.assertEqual(texts(slack.conversations_history(channel="burst", oldest=first[10][0], latest=first[12][0], inclusive=inclusive)), expected)
+        index = bot.ask(self.servers[0], "GET", "rooms/burst/messages?after=0&limit=1")[1]["messages"][0]["id"]
+        mika.ask("DELETE", room_id="burst", content={"target": "m0", "index": index})
+        self.servers[2].kill()
+        self.servers[2].start()
+        self.cluster.wait()
+        self.assertEqual([stamps(server) for server in self.servers], [first[1:]] * 3)
+        for number in range(3):
+            slack.chat_postMessage(channel="burst", text=f"r{number}", thread_ts=first[5][0])
+        self.assertEqual(texts(slack.conversations_replies(channel="burst", ts=first[5][0], limit=2)), ["5", "r0", "r1", "r2"])
+
+    def test_imported_ids_stay_valid(self):
+        self.cluster.operate("import", "slack", exports.slack(self.cluster.folder))
+        slack, mika = self.slack(self.bot("keeper")), self.mika()
+        self.assertEqual(error_of(slack.conversations_history, channel="G1"), "channel_not_found")
+        mika.ask("INVITE", room_id="plans", content={"user": "keeper"})
+        sent = slack.chat_postMessage(channel="G1", text="<@U2>, see <#C1>")
+        self.assertEqual((sent["channel"], sent["message"]["text"]), ("G1", "<@U2>, see #general"))
+        lunch = slack.conversations_history(channel="C1")["messages"][-1]
+        self.assertEqual((lunch["user"], lunch["text"], lunch["reactions"][0]["users"]), ("U2", "*Lunch* at noon, <@U1>?", ["U1"]))
+        self.assertEqual(slack.users_info(user="U2")["user"]["name"], "bob")
+        self.assertEqual(slack.conversations_info(channel="C1")["channel"]["topic"]["value"], "all of us")
+        group = slack.conversations_open(users=["U1", "U2"])["channel"]["id"]
+        direct = slack.chat_postMessage(channel="U2", text="hello")["channel"]
+        listed = [channel["id"] for page in slack.conversations_list(types="private_channel,mpim,im", limit=1) for channel in page["channels"]]
+        self.assertCountEqual(listed, ["G1", group, direct])
+
+    def test_errors_have_the_words_of_slack(self):
+        bot, mika = self.bot("clumsy"), self.mika("yard")
+        mika.say("hers", "yard")
+        mika.ask("CREATE", room_id="board")
+        slack = self.slack(bot)
+        ts = slack.conversations_history(channel="yard")["messages"][0]["ts"]
+        slack.reactions_add(channel="yard", timestamp=ts, name="+1::skin-tone-3")
+        self.assertEqual(slack.conversations_history(channel="yard")["messages"][0]["reactions"][0]["name"], "+1::skin-tone-3")
+        for word, call, arguments in [
+            ("channel_not_found", slack.chat_postMessage, {"channel": "#yrad", "text": "a"}),
+            ("channel_not_found", slack.conversations_info, {"channel": "#board"}),
+            ("channel_not_found", slack.conversations_replies, {"channel": "#board", "ts": ts}),
+            ("thread_not_found", slack.chat_postMessage, {"channel": "yard", "text": "a", "thread_ts": "1.000001"}),
+            ("no_text", slack.chat_postMessage, {"channel": "yard", "text": " "}),
+            ("message_not_found", slack.chat_delete, {"channel": "yard", "ts": "soon"}),
+            ("cant_delete_message", slack.chat_delete, {"channel": "yard", "ts": ts}),
+            ("cant_update_message", slack.chat_update, {"channel": "yard", "ts": ts, "text": "mine"}),
+            ("already_reacted", slack.reactions_add, {"channel": "yard", "timestamp": ts, "name": "+1::skin-tone-3"}),
+            ("no_reaction", slack.reactions_remove, {"channel": "yard", "timestamp": ts, "name": "tada"}),
+            ("invalid_name", slack.reactions_add, {"channel": "yard", "timestamp": ts, "name": "no_such"}),
+            ("user_not_found", slack.users_info, {"user": "U0NOBODY"}),
+            ("unknown_method", slack.api_call, {"api_method": "views.open"}),
+        ]:
+            self.assertEqual(error_of(call, **arguments), word, arguments)
+        curl = ["curl", "-sS", "--cacert", self.authority, f"https://{CHAT}/api/auth.test"]
+        for words, error in [(["-F", f"token={bot.token}"], None), (["-G", "-d", f"token={bot.token}"], "not_authed")]:
+            self.assertEqual(json.loads(subprocess.check_output([*curl, *words])).get("error"), error)
+        with self.assertRaises(SlackApiError) as raised, ThreadPoolExecutor(1) as pool:
+            list(pool.map(lambda _: slack.chat_postMessage(channel="yard", text="x" * 400_000), range(4)))
+        refusal = raised.exception.response
+        self.assertEqual((refusal.status_code, refusal["error"], "Retry-After" in refusal.headers), (429, "ratelimited", True))
+
+    def test_a_generated_client_has_each_operation(self):
+        description, folder = ROOT / "src/gateway/api/openapi.json", self.cluster.folder
+        generate = ["openapi-python-client", "generate", "--meta=none", f"--path={description}", f"--output-path={folder}/generated"]
+        subprocess.run(generate, check=True, capture_output=True)
+        operations = [operation for path in json.loads(description.read_text())["paths"].values() for operation in path.values() if "operationId" in operation]
+        self.assertEqual(len(list(folder.glob("generated/api/default/[a-z]*.py"))), len(operations))
+        sys.path.append(str(folder))
+        generated, models, types = (importlib.import_module(f"generated{part}") for part in ["", ".models", ".types"])
+        client = self.enterContext(generated.AuthenticatedClient(f"https://{CHAT}/api/v1", token=self.bot("generated").token, verify_ssl=self.tls))
+
+        def call(name, *path, **arguments):
+            answer = importlib.import_module(f"generated.api.default.{name}").sync_detailed(*path, client=client, **arguments)
+            self.assertLess(answer.status_code, 300, answer.content)
+            return answer.parsed
+
+        posted = call("post_file", "builds", name="build.log", body=types.File(io.BytesIO(b"all is well")))
+        call("set_status", body=models.SetStatusBody(text="building"))
+        call("join_room", "builds")
+        self.assertEqual((call("get_me").status, call("get_room", "builds").is_member), ("building", True))
+        self.assertEqual(call("get_message", "builds", posted.id).files[0].size, 11)
