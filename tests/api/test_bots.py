@@ -38,7 +38,7 @@ class Bots(unittest.TestCase):
 
     def test_one_stream_follows_the_memberships(self):
         bot, mika = Bot(self.cluster, "butler"), self.mika("ops")
-        self.cluster.operate("user", "name", "butler", "James Butler")
+        mika.ask("PERSON", content={"user": "butler", "display_name": "James Butler"})
         mika.ask("CREATE", room_id="plans")
         mika.ask("JOIN_ROOM", room_id="plans")
         events = self.follow(bot, 1)

@@ -105,8 +105,8 @@ class WebApi(TeamCase):
         generated, models, types = (importlib.import_module(f"generated{part}") for part in ["", ".models", ".types"])
         client = self.enterContext(generated.AuthenticatedClient(f"https://{CHAT}/api/v1", token=self.bot("generated").token, verify_ssl=self.tls))
 
-        def call(name, *path, **arguments):
-            answer = importlib.import_module(f"generated.api.default.{name}").sync_detailed(*path, client=client, **arguments)
+        def call(operation, *path, **arguments):
+            answer = importlib.import_module(f"generated.api.default.{operation}").sync_detailed(*path, client=client, **arguments)
             self.assertLess(answer.status_code, 300, answer.content)
             return answer.parsed
 

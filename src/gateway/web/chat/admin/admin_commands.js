@@ -17,9 +17,9 @@ export async function commandsView(admin) {
     const [{ ids = [] } = {}] = await resolve("person", [bot.value.trim().replace(/^@/, "")]);
     if (ids.length !== 1) throw new Error("Give the user name of a bot. `roundtable user add NAME --bot` makes one.");
     const owner = commands.get(name)?.bot ?? ids[0];
-    if (owner !== ids[0] && !(await confirmed(`Take /${name} away from @${owner}?`, "Take it away"))) return;
+    if (owner !== ids[0] && !(await confirmed(`Take /${name} away from @${owner}?`, "Take it away"))) return undefined;
     await ask("TEAM", { kind: "command", name, bot: ids[0], hint: about.value });
-    admin.showCommands();
+    return void admin.showCommands();
   });
   const rows = [...commands].map(([name, given]) => {
     const label = element("p", {}, element("bdi", {}, `/${name} of @${given.bot}`), element("small", {}, given.hint ?? ""));

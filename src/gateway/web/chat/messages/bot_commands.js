@@ -10,21 +10,19 @@ import { showWords } from "./words.js";
 const REPLIES_MAX = 3;
 
 /** @param {string} name @param {string} text @param {import("./composer.js").Composer} composer gets the command back if it fails */
-export async function runCommand(name, text, composer) {
+export function runCommand(name, text, composer) {
   const room = chat.present;
-  try {
-    await ask("COMMAND", { kind: "run", name, text }, room.id);
-  } catch ({ reason }) {
+  ask("COMMAND", { kind: "run", name, text }, room?.id).catch((/** @type {{reason: string}} */ { reason }) => {
     const line = `/${name} ${text}`.trimEnd();
     const isFree = chat.present === room && composer.isIdle;
     if (isFree) composer.append(line);
     warn(`/${name}: ${reason.replace(/\.$/, "")}.${isFree ? "" : ` You wrote: ${line}`}`);
-  }
+  });
 }
 
 /** @param {{name: string, text?: string}} reply */
 export function showBotReply({ name, text }) {
-  if (!text) return;
+  if (!text || !chat.session) return;
   const [list, body] = [$("bot-replies"), element("div", { className: "body", dir: "auto" })];
   const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close", onclick: () => card.remove() }, "×");
   const card = element("div", {}, close, element("small", {}, `${isolated(nameOf(name))} answers. Only you see this, and it is not stored.`), body);
