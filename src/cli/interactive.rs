@@ -211,6 +211,12 @@ impl TerminalClient {
     fn execute(&self, line: &str) -> Result<bool, String> {
         let here = || self.here();
         let Some((word, argument)) = split(line) else {
+            // A space in front must not publish what was meant for a bot.
+            if let Some(sent) =
+                split(line.trim_start()).and_then(|(name, text)| self.run_command(name, text))
+            {
+                return sent.map(|()| true);
+            }
             let text = line.trim_end_matches(['\r', '\n']);
             if !text.trim().is_empty() {
                 let is_escaped = text.starts_with("//") && !text.starts_with("// ");

@@ -56,6 +56,8 @@ class Bots(unittest.TestCase):
         for stream in [events, self.follow(bot, 2, last)]:
             message = next(stream)[1]
             self.assertEqual((message["text"], message["is_bot"]), ("still here", True))
+        with closing(bot.follow(self.servers[0], None, last)) as resumed:
+            self.assertEqual(next(resumed)[1], {"user": "butler", "rooms": ["ops"]})
         status, error = bot.ask(self.servers[0], "GET", "events?rooms=ops,plans")
         self.assertEqual((status, error["reason"].split(":")[0]), (403, "plans"))
 
@@ -75,6 +77,7 @@ class Bots(unittest.TestCase):
             (("POST", "rooms/hall/messages?thread=999999", "reply"), (404, "NOT_FOUND")),
             (("POST", "rooms/hall/files?name=a&thread=999999", "reply"), (404, "NOT_FOUND")),
             (("PATCH", "rooms/hall", '{"topic": "tea"}'), (400, "INVALID_FIELD")),
+            (("POST", "rooms", '{"title": "Hush", "is_private": true}'), (400, "INVALID_FIELD")),
         ]:
             self.assertEqual(bot.refusal(one, *request), refusal, request)
         self.cluster.operate("user", "role", "careful", "admin")
@@ -134,9 +137,10 @@ class Bots(unittest.TestCase):
         self.assertTrue(shows("/commands set brew cook make tea\r", "/brew (@cook) make tea"))
         # Ctrl-U empties the line.
         until("the command is suggested", lambda: shows("\x15/", "/") and shows("br\t", "ew ", 1))
-        os.write(keys, b"green\r")
-        name, used, _ = next(events)
-        self.assertEqual((name, used["command"], used["text"]), ("command", "brew", "green"))
+        os.write(keys, b"green\r /Brew black\r")
+        for text in ["green", "black"]:
+            name, used, _ = next(events)
+            self.assertEqual((name, used["command"], used["text"]), ("command", "brew", text))
         bot.ask(self.servers[1], "POST", f"commands/{used['id']}", "ready in 3 minutes")
         self.assertTrue(shows("", "ready in 3 minutes"))
         self.assertTrue(shows("/commands remove brew\r/brew\r", "/brew is unknown"))

@@ -141,6 +141,7 @@ class Restore(unittest.TestCase):
                 [server], data, backup = cluster.wait().servers, Path(folder, "n1"), Path(folder, "backup")
                 bot = Bot(cluster, "ci")
                 saved = bot.post(server, "lobby", "saved")
+                bot.ask(server, "PUT", "rooms/lobby/membership")
                 cluster.run("backup", data, backup)
                 for text in ["lost"] * 8 + ["end"]:
                     bot.post(server, "lobby", text)
@@ -158,4 +159,5 @@ class Restore(unittest.TestCase):
                 told = up_to("end", bot.follow(server, "lobby", last))
                 self.assertEqual(told[0], ("gap", {"room": "lobby", "until": 0, "restored": saved}, last))
                 self.assertEqual([data.get("text", name) for name, data, _ in told], ["gap"] * 2 + ["new"] * count)
+                self.assertEqual([event[:2] for event in up_to("end", bot.follow(server, None, last))], [event[:2] for event in told])
                 self.assertEqual(up_to("end", bot.follow(server, "lobby", told[-1][2])), [], "it is told once")

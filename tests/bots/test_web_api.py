@@ -87,6 +87,9 @@ class WebApi(TeamCase):
             ("unknown_method", slack.api_call, {"api_method": "views.open"}),
         ]:
             self.assertEqual(error_of(call, **arguments), word, arguments)
+        for arguments, shown in [({"text": "*a* `b`", "mrkdwn": False}, "\\*a* \\`b`"), ({"markdown_text": "*a* <@URT0MIKAZ0>"}, "*a* @mika")]:
+            slack.chat_postMessage(channel="yard", **arguments)
+            self.assertEqual(mika.heard()[-1], shown)
         curl = ["curl", "-sS", "--cacert", self.authority, f"https://{CHAT}/api/auth.test"]
         for words, error in [(["-F", f"token={bot.token}"], None), (["-G", "-d", f"token={bot.token}"], "not_authed")]:
             self.assertEqual(json.loads(subprocess.check_output([*curl, *words])).get("error"), error)

@@ -23,7 +23,7 @@ class Commands(Case):
         page.type("#field", "/dep")
         page.wait_for("[role=option]", "deploy a version")
         page.press(f"{ENTER}v1{ENTER}")
-        page.wait_for("#notice", "butler is not connected")
+        page.wait_for("#bot-replies", "butler is not connected")
         self.assertEqual(page.js("return document.querySelector('#field').value"), "/deploy-2 v1")
 
         events = self.enterContext(closing(bot.follow(server, None)))
@@ -35,4 +35,9 @@ class Commands(Case):
         page.screenshot("command-reply")
         page.click("#bot-replies .close")
         page.until("the reply is closed", lambda: not page.shows("#bot-replies"))
+        for slip in ["/Deploy-2 capital", " /deploy-2 space"]:
+            page.type("#field", slip + ENTER)
+            command = next(data for name, data, _ in events if name == "command")
+            self.assertEqual(command["text"], slip.split()[1])
+            bot.ask(server, "POST", f"commands/{command['id']}")
         self.assertEqual(page.messages(), [])

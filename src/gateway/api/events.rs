@@ -11,13 +11,13 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use super::bot::Bot;
 use super::call::Call;
-use super::feed::{Feed, LOOK_EVERY, READ_EVERY};
+use super::feed::Feed;
 use super::positions::Positions;
 use super::{Answer, ApiError, view};
 use crate::domain::content::Cause;
@@ -30,6 +30,8 @@ use crate::network::TCPConnection;
 
 /// The most rooms that a stream lists. Each is in the id of each event.
 const ROOMS_MAX: usize = 100;
+/// How often a silent stream shows that it is alive.
+const BEAT_EVERY: Duration = Duration::from_secs(5);
 
 /// The answer that is being sent.
 struct Stream<'a> {
@@ -79,17 +81,20 @@ impl Stream<'_> {
         self.conn.write_raw(chunk.as_deref().unwrap_or(text).as_bytes(), REQUEST_TIMEOUT)
     }
 
-    /// The first events. If the log was restored, they keep the `former` id until the reader is told of all gaps.
-    fn opening(&self, user: &str, former: Option<&Positions>) -> String {
-        let ready = json!({ "user": user });
-        let Some(former) = former else { return event("ready", &ready, &self.positions) };
+    /// The first events of a stream that begins at `start`. If the log was restored, they keep the `former` id until the reader is told of all gaps.
+    fn opening(&self, user: &str, start: &Positions, former: Option<&Positions>) -> String {
+        let own = self.memberships.iter().flatten().map(|room| (room, start.others));
+        let listed = start.rooms.iter().map(|(room, after)| (room, *after));
+        let rooms: Vec<_> = own.chain(listed).collect();
+        let ready = json!({ "user": user, "rooms": rooms.iter().map(|(room, _)| room).collect::<Vec<_>>() });
+        let Some(former) = former else { return event("ready", &ready, start) };
         let gap =
             |room: Option<&String>, after| json!({ "room": room, "until": 0, "restored": after });
         let mut text = event("ready", &ready, former);
-        for (room, after) in &self.positions.rooms {
-            text += &event("gap", &gap(Some(room), *after), former);
+        for (room, after) in rooms {
+            text += &event("gap", &gap(Some(room), after), former);
         }
-        text + &event("gap", &gap(None, self.positions.others), &self.positions)
+        text + &event("gap", &gap(None, start.others), start)
     }
 
     fn events_of(&mut self, page: EventPage) -> String {
@@ -125,7 +130,7 @@ impl Stream<'_> {
             let data = json!({ "id": id, "command": name, "text": words, "sender": user, "room": room_id });
             text += &event("command", &data, &self.positions);
         }
-        if text.is_empty() && self.written_at.elapsed() >= READ_EVERY {
+        if text.is_empty() && self.written_at.elapsed() >= BEAT_EVERY {
             text += ":\n\n";
         }
         Ok(text)
@@ -140,8 +145,8 @@ impl Stream<'_> {
         self.next_text(feed)
     }
 
-    /// Sends `opening`, and then events until the client leaves or its session ends.
-    fn run(&mut self, mut feed: Feed, opening: &str) -> io::Result<()> {
+    /// Sends the [`opening`](Self::opening), and then events until the client leaves or its session ends.
+    fn run(&mut self, mut feed: Feed, user: &str, former: Option<&Positions>) -> io::Result<()> {
         let conn = self.conn;
         // A client sends nothing more.
         let is_quiet = || {
@@ -154,17 +159,20 @@ impl Stream<'_> {
         if self.is_chunked {
             response = response.with_header("Transfer-Encoding", "chunked");
         }
+        let start = self.positions.clone();
         let mut next = self.first_text(&mut feed);
         conn.write_raw(&response.head(None, false), REQUEST_TIMEOUT)?;
-        self.write(opening)?;
+        self.write(&self.opening(user, &start, former))?;
         while let Ok(text) = &next {
             if !text.is_empty() {
                 self.write(text)?;
             }
-            if !is_quiet() || conn.is_closing() && feed.client.is_open() {
+            if feed.has_input() && !is_quiet() || conn.is_closing() && feed.client.is_open() {
                 break;
             }
-            next = feed.wait(LOOK_EVERY, true).and_then(|()| self.next_text(&mut feed));
+            next = feed
+                .wait(BEAT_EVERY.saturating_sub(self.written_at.elapsed()), true)
+                .and_then(|()| self.next_text(&mut feed));
         }
         if let Err(error) = next {
             self.write(&event("error", &error.to_json(), &self.positions))?;
@@ -208,10 +216,11 @@ pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     let written_at = Instant::now();
     let mut stream =
         Stream { conn, positions, has_list, memberships: None, is_chunked, written_at };
-    let opening = stream.opening(&bot.name, is_restored.then_some(&last));
-    let outcome = stream.run(Feed::begin(&mut bot)?, &opening);
+    let user = bot.name.clone();
+    let outcome =
+        stream.run(Feed::begin(&mut bot, BEAT_EVERY)?, &user, is_restored.then_some(&last));
     if let Err(error) = outcome {
-        log::debug!("the events for {} end: {error}", bot.name);
+        log::debug!("the events for {user} end: {error}");
     }
     Ok(Answer::Streamed)
 }

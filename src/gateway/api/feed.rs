@@ -1,11 +1,14 @@
 //! The session behind a stream of events. Server-sent events and Socket Mode both read through it.
 //!
 //! The connection's thread asks for a page of EVENTS, writes that to the bot, and waits until the server has news. So the server keeps
-//! nothing for a bot that reads slowly.
+//! nothing for a bot that reads slowly. The thread waits for the socket and for news at once, because waking up in turns for each would be most
+//! of the cost of a bot.
 
+use std::io::{self, PipeReader, PipeWriter, Read, Write};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use serde::de::DeserializeOwned;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::json;
 
 use super::ApiError;
@@ -14,12 +17,8 @@ use crate::domain::content::Kick;
 use crate::domain::content::bots::{CommandStep, EventPage, EventsRequest};
 use crate::domain::{Kind, Message};
 
-/// A page is read at least this often. That also keeps the session alive.
-pub(super) const READ_EVERY: Duration = Duration::from_secs(5);
-/// How often an idle thread looks at its socket.
-pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How long that look waits for bytes.
-const LOOK_FOR: Duration = Duration::from_millis(1);
+/// How long a read waits for the rest of a TLS record.
+const READ_LIMIT: Duration = Duration::from_millis(1);
 /// The most commands that wait for the thread. Further ones are dropped, and their senders are told that the bot has not answered.
 const COMMANDS_MAX: usize = 100;
 
@@ -32,11 +31,18 @@ pub(super) struct News {
     commands: Vec<(String, String)>,
     /// A joined room from which a moderator has removed the account.
     lost_room: Option<String>,
+    /// Present while the thread waits. So the pipe never has more than one byte, and a write cannot block.
+    bell: Option<Arc<PipeWriter>>,
 }
 
 impl News {
-    /// Returns whether the connection's thread should wake up for `msg`.
-    pub(super) fn note(&mut self, msg: &Message) -> bool {
+    /// Wakes the connection's thread, if that waits.
+    pub(super) fn ring(&mut self) {
+        // The reader of the pipe outlives the wait, so this does not fail.
+        let _ = self.bell.take().map(|bell| (&*bell).write(&[0]));
+    }
+
+    pub(super) fn note(&mut self, msg: &Message) {
         match msg.kind() {
             Kind::Chat | Kind::Update | Kind::Delete | Kind::Topic => self.has_events = true,
             Kind::Events if msg.message_id.is_empty() => self.has_events = true,
@@ -46,31 +52,40 @@ impl News {
                 }
             }
             Kind::Kick if msg.content.parse().is_ok_and(|kick: Kick| *kick.user == self.user) => {
-                self.lost_room = Some(msg.room_id.clone());
+                (self.lost_room, self.has_events) = (Some(msg.room_id.clone()), true);
             }
-            _ => return false,
+            _ => return,
         }
-        true
+        self.ring();
     }
 }
 
 /// A session of its own, which ends with the feed.
 pub(super) struct Feed<'a, 'b> {
     pub(super) client: &'b mut Client<'a>,
-    /// When the next page is read, even without news.
+    /// A page is read at least this often, even without news. That also keeps the session alive.
+    pub(super) read_every: Duration,
     read_at: Instant,
+    bell: (PipeReader, Arc<PipeWriter>),
 }
 
 impl<'a, 'b> Feed<'a, 'b> {
-    pub(super) fn begin(bot: &'b mut Bot<'a, '_>) -> Result<Self, ApiError> {
+    pub(super) fn begin(bot: &'b mut Bot<'a, '_>, read_every: Duration) -> Result<Self, ApiError> {
+        let (reader, writer) =
+            io::pipe().map_err(|error| ApiError::new("NOT_READY", error.to_string()))?;
         bot.client.log_out();
         bot.stand_up();
         let login = bot.login(json!({ "accepts": ["UPDATE", "SITE", "COMMAND"] }));
         bot.client.inbox.0.lock().news = Some(News { user: bot.name.clone(), ..News::default() });
         bot.client.log_in(&bot.name, &login)?;
         // If this fails, the next read fails, too.
-        let _ = bot.client.conn.set_read_timeout(Some(LOOK_FOR));
-        Ok(Self { client: bot.client, read_at: Instant::now() })
+        let _ = bot.client.conn.set_read_timeout(Some(READ_LIMIT));
+        Ok(Self {
+            client: bot.client,
+            read_every,
+            read_at: Instant::now(),
+            bell: (reader, writer.into()),
+        })
     }
 
     /// Sends `request` with a new id, and returns its answer.
@@ -78,22 +93,19 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.client.exchange(&request.with_id(new_id()))
     }
 
-    fn ask_for<T: DeserializeOwned>(&mut self, request: Message) -> Result<T, ApiError> {
-        content_of(&self.ask(request)?)
-    }
-
     fn with_news<T>(&self, change: impl FnOnce(&mut News) -> T) -> T {
         change(self.client.inbox.0.lock().news.get_or_insert_default())
     }
 
-    /// The next page, if there is news or [`READ_EVERY`] has passed.
+    /// The next page, if there is news or its time has come.
     pub(super) fn read(&mut self, asked: &EventsRequest) -> Result<Option<EventPage>, ApiError> {
         let has_events = self.with_news(|news| std::mem::take(&mut news.has_events));
         if !has_events && Instant::now() < self.read_at {
             return Ok(None);
         }
-        let page: EventPage = self.ask_for(Message::of(Kind::Events, "").with_content(asked))?;
-        self.read_at = Instant::now() + READ_EVERY;
+        let page: EventPage =
+            content_of(&self.ask(Message::of(Kind::Events, "").with_content(asked))?)?;
+        self.read_at = Instant::now() + self.read_every;
         if page.has_more {
             self.read_again();
         }
@@ -113,10 +125,35 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.with_news(|news| news.lost_room.take())
     }
 
-    /// Waits for news, at most for `limit`. Events count only if the caller `takes_events`. Fails if the session has ended.
+    /// Whether the bot has sent bytes, or has closed the connection.
+    pub(super) fn has_input(&self) -> bool {
+        let conn = self.client.conn;
+        let socket = &mut [PollFd::new(conn.socket(), PollFlags::IN)];
+        let is_pending = conn.receive_raw(|bytes| Some((!bytes.is_empty(), 0)));
+        !matches!(is_pending, Ok(Some(false))) || poll(socket, Some(&Timespec::default())) == Ok(1)
+    }
+
+    /// Waits for news, input or the next page, at most for `limit`. Pages count only if the caller `takes_events`. Fails if the session has ended.
     pub(super) fn wait(&mut self, limit: Duration, takes_events: bool) -> Result<(), ApiError> {
-        if !self.with_news(|news| news.has_events && takes_events || !news.commands.is_empty()) {
-            self.client.conn.wait_resumed_until(Instant::now() + limit);
+        let (conn, mut mail) = (self.client.conn, self.client.inbox.0.lock());
+        let is_open = mail.is_open;
+        let news = mail.news.get_or_insert_default();
+        let is_idle = is_open && !(news.has_events && takes_events) && news.commands.is_empty();
+        news.bell = is_idle.then(|| Arc::clone(&self.bell.1));
+        drop(mail);
+        if is_idle {
+            let next_page = self.read_at.saturating_duration_since(Instant::now());
+            let limit = Timespec::try_from(if takes_events { limit.min(next_page) } else { limit });
+            let sources = &mut [
+                PollFd::new(conn.socket(), PollFlags::IN),
+                PollFd::new(&self.bell.0, PollFlags::IN),
+            ];
+            conn.end_turn();
+            // The caller looks at everything again, whatever has ended the wait.
+            let _ = poll(sources, Some(&limit.unwrap_or_default()));
+            if self.with_news(|news| news.bell.take()).is_none() {
+                let _ = self.bell.0.read(&mut [0]);
+            }
         }
         if self.client.is_open() { Ok(()) } else { self.client.take_answer().map(drop) }
     }

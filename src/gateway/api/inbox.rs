@@ -38,7 +38,7 @@ impl Translator for Inbox {
             return false;
         }
         let Ok(msg) = Message::decode(message) else { return false };
-        let is_news = mail.news.as_mut().is_some_and(|news| news.note(&msg));
+        mail.news.iter_mut().for_each(|news| news.note(&msg));
         let is_answer = match msg.kind() {
             _ if msg.kind() == Kind::Update => {
                 if mail.news.is_none() {
@@ -54,7 +54,7 @@ impl Translator for Inbox {
         if is_answer {
             mail.answer.get_or_insert(msg);
         }
-        is_answer || is_news
+        is_answer
     }
 
     fn translate_all(&self, messages: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {
@@ -71,7 +71,9 @@ impl Translator for Inbox {
     }
 
     fn session_ended(&self) -> bool {
-        self.0.lock().is_open = false;
+        let mut mail = self.0.lock();
+        mail.is_open = false;
+        mail.news.iter_mut().for_each(News::ring);
         false
     }
 }

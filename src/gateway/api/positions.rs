@@ -31,7 +31,7 @@ pub(crate) struct LogSince {
 }
 
 /// How far a client has read.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Positions {
     /// In its conversations, and in the rooms that are not listed.
     pub(super) others: Index,

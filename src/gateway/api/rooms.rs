@@ -97,6 +97,14 @@ pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
     let Value::Object(mut fields) = body else {
         return Err(ApiError::invalid("the body must be an object"));
     };
+    // Other unknown fields are ignored, as in each release. This slip would leave a room public.
+    let means_private = |name: &&String| {
+        *name != "private"
+            && (name.to_lowercase().contains("priv") || strsim::osa_distance(name, "private") <= 2)
+    };
+    if let Some(name) = fields.keys().find(means_private) {
+        return Err(ApiError::invalid(format!("there is no field {name:?}; use private")));
+    }
     let is_empty = fields.is_empty();
     fields.retain(|name, _| FIELDS.contains(&&**name));
     if fields.is_empty() && !is_empty {

@@ -105,6 +105,7 @@ impl Engine for LogEngine {
         Ok(())
     }
 
+    #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
     fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
         let PeerMessage { from, msg, step } = peer;
         let is_late = is_late(msg, step.wall_ms);

@@ -25,7 +25,7 @@ use crate::domain::content::bots::{
 use crate::domain::{Index, Kind, Message, Token};
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
-use crate::gateway::api::feed::{Feed, LOOK_EVERY};
+use crate::gateway::api::feed::Feed;
 use crate::gateway::api::{Answer, Seats, json};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
@@ -41,14 +41,16 @@ const RESPONSE_TICKET_S: u64 = 30 * 60;
 const WINDOW_MS: u64 = 24 * 60 * 60 * 1000;
 /// The least time between two DELIVERED: after a personal event, and after any other one. Each is an entry in the log.
 const STORE_PERSONAL_EVERY: Duration = Duration::from_secs(1);
-const STORE_EVERY: Duration = Duration::from_secs(10);
+const STORE_EVERY: Duration = Duration::from_secs(30);
 const PING_EVERY: Duration = Duration::from_secs(15);
 const PONG_WITHIN: Duration = Duration::from_secs(30);
-/// How often the socket is read while a person waits for the reply to a command, and for how long.
-const HURRY_EVERY: Duration = Duration::from_millis(20);
-const HURRY_FOR: Duration = Duration::from_secs(5);
+/// How often an idle connection asks the server: one that stands by to take over, and one that delivers.
+const STANDBY_READ_EVERY: Duration = Duration::from_secs(5);
+const READ_EVERY: Duration = Duration::from_secs(15);
 /// The longest frame from a bot, in bytes. One look at the socket reads no more, either.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
+/// The most bytes that a bot may send in one second.
+const INPUT_RATE_MAX: usize = 4 * INPUT_BYTES_MAX;
 /// The close codes for a server that cannot go on, and for a bot that has broken a rule.
 const TRY_AGAIN: u16 = 1013;
 const POLICY_VIOLATION: u16 = 1008;
@@ -111,7 +113,7 @@ pub(super) fn serve(call: &mut Call, ticket: &str) -> Outcome<Answer> {
     let hello = json!({ "type": "hello", "num_connections": 1, "connection_info": { "app_id": id_of('A', &ids.own) } });
     let wire = Wire { output: upgrade.to_bytes(false, true), ..Wire::default() };
     let mut socket = Socket {
-        feed: Feed::begin(&mut bot)?,
+        feed: Feed::begin(&mut bot, STANDBY_READ_EVERY)?,
         ids,
         token,
         wire,
@@ -119,7 +121,6 @@ pub(super) fn serve(call: &mut Call, ticket: &str) -> Outcome<Answer> {
         rooms: None,
         stored_at: now,
         pinged: (now, true),
-        hurries_until: now,
     };
     socket.take_over()?;
     socket.wire.put(&hello);
@@ -127,7 +128,7 @@ pub(super) fn serve(call: &mut Call, ticket: &str) -> Outcome<Answer> {
         log::debug!("the socket of {} ends: {reason}", socket.ids.own);
         let code = if word == "service_unavailable" { TRY_AGAIN } else { POLICY_VIOLATION };
         // After a write that has failed, this fails at once.
-        let _ = conn.write_raw(&web_socket::close_frame(code, word), HURRY_EVERY);
+        let _ = conn.write_raw(&web_socket::close_frame(code, word), Duration::from_millis(20));
     }
     // The session may have ended. The next connection then repeats some events.
     let _ = socket.store(true);
@@ -141,9 +142,24 @@ struct Wire {
     /// The texts that have arrived, each with a line feed once it is complete.
     input: Vec<u8>,
     output: Vec<u8>,
+    /// The present second, and the bytes that have arrived in it.
+    rate: (u64, usize),
 }
 
 impl Wire {
+    fn take(&mut self, bytes: &[u8]) -> Outcome<()> {
+        let (second, count) = (now_s(), bytes.len());
+        self.rate = (second, if second == self.rate.0 { self.rate.1 + count } else { count });
+        self.input.extend(self.frames.unwrap(bytes));
+        let too_much = || {
+            Failure::new(
+                "ratelimited",
+                format!("a bot sends at most {INPUT_RATE_MAX} bytes a second"),
+            )
+        };
+        (self.rate.1 <= INPUT_RATE_MAX).then_some(()).ok_or_else(too_much)
+    }
+
     fn put(&mut self, value: &Value) {
         web_socket::put(value.to_string().as_bytes(), &mut self.output);
     }
@@ -161,7 +177,6 @@ struct Socket<'a, 'b> {
     stored_at: Instant,
     /// When the last ping was sent, and whether it was answered.
     pinged: (Instant, bool),
-    hurries_until: Instant,
 }
 
 impl Socket<'_, '_> {
@@ -179,14 +194,14 @@ impl Socket<'_, '_> {
                     .command(&id, &text, &ticket)
                     .iter()
                     .for_each(|envelope| self.wire.put(envelope));
-                self.hurries_until = Instant::now() + HURRY_FOR;
             }
             self.ping()?;
             if !self.flush() || !self.listen()? || !self.flush() || conn.is_closing() {
                 return Ok(());
             }
             self.store(false)?;
-            let pause = if Instant::now() < self.hurries_until { HURRY_EVERY } else { LOOK_EVERY };
+            let is_busy = self.events.as_ref().is_some_and(Unsettled::is_busy);
+            let pause = if is_busy { STORE_PERSONAL_EVERY } else { READ_EVERY };
             self.feed.wait(pause, takes_events)?;
         }
     }
@@ -227,10 +242,12 @@ impl Socket<'_, '_> {
     fn read_page(&mut self) -> Outcome<()> {
         let asked =
             EventsRequest { after: self.events.as_ref().map(|events| events.read), rooms: None };
+        let is_standing_by = self.events.is_none();
+        self.feed.read_every = if is_standing_by { STANDBY_READ_EVERY } else { READ_EVERY };
         let Some(page) = self.feed.read(&asked)? else { return Ok(()) };
         match (page.delivery, &self.events) {
             (Some(DeliveryStatus { by: Deliverer::ThisSession, .. }), Some(_)) => {
-                self.deliver(page)
+                self.deliver(page);
             }
             (Some(DeliveryStatus { by: Deliverer::ThisSession, index }), None) => {
                 let begin_ms = (now_s() * 1000).saturating_sub(WINDOW_MS);
@@ -241,7 +258,9 @@ impl Socket<'_, '_> {
             }
             (Some(DeliveryStatus { by: Deliverer::OtherSession, .. }), _) => {
                 self.store(true)?;
-                self.events = None;
+                if self.events.take().is_some() {
+                    self.feed.read_again();
+                }
             }
             _ => self.take_over()?,
         }
@@ -281,9 +300,9 @@ impl Socket<'_, '_> {
     fn listen(&mut self) -> Outcome<bool> {
         // Each read makes up for the head of one TLS record, so a short buffer keeps many small frames from counting as waste.
         let (mut space, mut is_open) = ([0; 64], true);
-        for _ in 0..INPUT_BYTES_MAX / space.len() {
+        for _ in (0..INPUT_BYTES_MAX / space.len()).take_while(|_| self.feed.has_input()) {
             match self.feed.client.conn.read_raw(&mut space) {
-                Ok(count @ 1..) => self.wire.input.extend(self.wire.frames.unwrap(&space[..count])),
+                Ok(count @ 1..) => self.wire.take(&space[..count])?,
                 ended => {
                     is_open = ended.is_err_and(|error| error.kind() == ErrorKind::TimedOut);
                     break;

@@ -40,6 +40,11 @@ impl Unsettled {
         self.sent.len() < EVENTS_MAX
     }
 
+    /// Whether a ping or a stored position will be due within seconds.
+    pub(super) fn is_busy(&self) -> bool {
+        !self.sent.is_empty() || self.progress == Some(true)
+    }
+
     pub(super) fn push(&mut self, index: Index, is_personal: bool, now: Instant) {
         self.sent.push_back(Sent { index, at: now, is_settled: false, is_personal });
     }

@@ -66,14 +66,16 @@ impl Ids<'_> {
         let mut blocks = args
             .list("blocks")
             .map_err(|failure| Failure::new("invalid_blocks", failure.reason))?;
-        blocks.extend(
-            args.text("markdown_text").map(|text| json!({ "type": "markdown", "text": text })),
-        );
+        let (text, markdown) = (args.text(field), args.text("markdown_text"));
+        if blocks.is_empty() && args.flag("mrkdwn") == Some(false) {
+            blocks.extend(text.iter().map(|text| json!({ "type": "plain_text", "text": text })));
+        }
         let payload = json!({
-            "text": args.text(field),
+            // Without `mrkdwn`, only the references in a text are converted.
+            "mrkdwn": markdown.is_none(),
+            "text": markdown.or(text),
             "blocks": blocks,
             "attachments": args.list("attachments")?,
-            "mrkdwn": args.flag("mrkdwn"),
             "link_names": args.flag("link_names").unwrap_or(false),
         });
         let encoded = payload.to_string();

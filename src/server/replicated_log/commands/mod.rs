@@ -87,6 +87,7 @@ pub(super) const PLAIN: Handler = Handler {
 
 /// The handler of a message. There is no default, so a new type does not compile without one.
 #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
+#[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
 pub(super) fn handler_of(msg: &Message) -> &'static Handler {
     use Kind as T;
     match msg.kind() {

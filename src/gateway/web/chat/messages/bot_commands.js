@@ -1,32 +1,37 @@
-// Sends the slash command of a bot, and shows the replies that only this user gets.
+// Sends the slash command of a bot, and shows the replies and failures that only this user gets.
 
 import { nameOf } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
-import { warn } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
 import { $, element } from "../widgets/dom.js";
 import { showWords } from "./words.js";
 
-const REPLIES_MAX = 3;
+const CARDS_MAX = 100;
+
+/** @param {string} label @param {string} className @returns {HTMLElement} the body of a new card, which stays until the user closes it */
+function addCard(label, className) {
+  const [list, body] = [$("bot-replies"), element("div", { className: "body", dir: "auto" })];
+  const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close", onclick: () => card.remove() }, "×");
+  const card = element("div", { className }, close, element("small", {}, label), body);
+  list.append(card);
+  if (list.children.length > CARDS_MAX) list.firstElementChild?.remove();
+  requestAnimationFrame(() => list.scrollTo(0, card.offsetTop - list.offsetTop));
+  return body;
+}
 
 /** @param {string} name @param {string} text @param {import("./composer.js").Composer} composer gets the command back if it fails */
 export function runCommand(name, text, composer) {
-  const room = chat.present;
+  const [room, line] = [chat.present, `/${name} ${text}`.trimEnd()];
+  for (const card of $("bot-replies").querySelectorAll(".failed")) if (card.lastElementChild?.textContent === line) card.remove();
   ask("COMMAND", { kind: "run", name, text }, room?.id).catch((/** @type {{reason: string}} */ { reason }) => {
-    const line = `/${name} ${text}`.trimEnd();
-    const isFree = chat.present === room && composer.isIdle;
-    if (isFree) composer.append(line);
-    warn(`/${name}: ${reason.replace(/\.$/, "")}.${isFree ? "" : ` You wrote: ${line}`}`);
+    addCard(`No answer: ${reason.replace(/\.$/, "")}.`, "failed").textContent = line;
+    if (chat.present === room && composer.isIdle) composer.append(line);
   });
 }
 
-/** @param {{name: string, text?: string}} reply */
-export function showBotReply({ name, text }) {
+/** @param {{name: string, content: {id?: string, text?: string}}} reply whose id is a user, a command and more, with dots between them */
+export function showBotReply({ name, content: { id = "", text } }) {
   if (!text || !chat.session) return;
-  const [list, body] = [$("bot-replies"), element("div", { className: "body", dir: "auto" })];
-  const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close", onclick: () => card.remove() }, "×");
-  const card = element("div", {}, close, element("small", {}, `${isolated(nameOf(name))} answers. Only you see this, and it is not stored.`), body);
-  showWords(body, text, chat.session.name, text.length);
-  list.replaceChildren(...[...list.children, card].slice(-REPLIES_MAX));
-  list.scrollTop = card.offsetTop - list.offsetTop;
+  const label = `${isolated(nameOf(name))} answers /${id.split(".")[1]}. Only you see this, and it is not stored.`;
+  showWords(addCard(label, ""), text, chat.session.name, text.length);
 }

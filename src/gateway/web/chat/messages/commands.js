@@ -65,8 +65,13 @@ function doubted(words, { user, more }, needsSign) {
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
 // {wish, user, words} for something that the page does, {ofBot, words} for the command of a bot, or {wrong} with a hint.
 export function parse(line) {
-  const [, escape, name, words = ""] = /^(\/?)\/([\w-]+)(?:\s+([^]*))?$/.exec(line) ?? [];
-  if (home.commands.has(name)) return escape ? { text: line.slice(1) } : { ofBot: name, words };
+  // The words for a bot may be secret. So neither a capital, nor a space in front, nor a file makes a message of them.
+  const [, escape, typed = "", words = ""] = /^\s*(\/?)\/([\w-]+)(?:\s+([^]*))?$/.exec(withoutTags(line)) ?? [];
+  const ofBot = typed.toLowerCase();
+  if (home.commands.has(ofBot)) {
+    if (escape) return { text: line.replace(`//${typed}`, `/${typed}`) };
+    return line === withoutTags(line) ? { ofBot, words } : { wrong: `/${ofBot} takes no files.` };
+  }
   // A path such as /etc/hosts is no command.
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
   // Only before what would be a command is the first slash an escape.

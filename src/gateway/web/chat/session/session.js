@@ -215,7 +215,7 @@ export class Session {
     else if (type === "DELETE") this.#onDelete(message);
     else if (type === "UPDATE") this.#onUpdate(message);
     else if (type === "TYPING") this.#tell("typing", { room, name, root: message.content?.thread });
-    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell(type === "COMMAND" ? "botReply" : "outdated", { what: type, name, text: message.content?.text });
+    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell(type === "COMMAND" ? "botReply" : "outdated", { what: type, name, content: message.content ?? {} });
     else if (ANSWERS.includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });
