@@ -24,7 +24,7 @@ const COMMANDS_MAX: usize = 100;
 
 /// What the server has sent without being asked.
 #[derive(Debug, Default)]
-pub(super) struct News {
+pub(super) struct Pending {
     user: String,
     has_events: bool,
     /// The id and the text of each slash command.
@@ -35,7 +35,7 @@ pub(super) struct News {
     bell: Option<Arc<PipeWriter>>,
 }
 
-impl News {
+impl Pending {
     /// Wakes the connection's thread, if that waits.
     pub(super) fn ring(&mut self) {
         // The reader of the pipe outlives the wait, so this does not fail.
@@ -76,7 +76,8 @@ impl<'a, 'b> Feed<'a, 'b> {
         bot.client.log_out();
         bot.stand_up();
         let login = bot.login(json!({ "accepts": ["UPDATE", "SITE", "COMMAND"] }));
-        bot.client.inbox.0.lock().news = Some(News { user: bot.name.clone(), ..News::default() });
+        bot.client.inbox.0.lock().news =
+            Some(Pending { user: bot.name.clone(), ..Pending::default() });
         bot.client.log_in(&bot.name, &login)?;
         // If this fails, the next read fails, too.
         let _ = bot.client.conn.set_read_timeout(Some(READ_LIMIT));
@@ -93,7 +94,7 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.client.exchange(&request.with_id(new_id()))
     }
 
-    fn with_news<T>(&self, change: impl FnOnce(&mut News) -> T) -> T {
+    fn with_news<T>(&self, change: impl FnOnce(&mut Pending) -> T) -> T {
         change(self.client.inbox.0.lock().news.get_or_insert_default())
     }
 

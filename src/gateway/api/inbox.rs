@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::feed::News;
+use super::feed::Pending;
 use crate::domain::content::Update;
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::network::frames::Blocks;
@@ -28,7 +28,7 @@ pub(super) struct Mail {
     /// Whether the server knows the connection.
     pub(super) is_open: bool,
     /// Present while the connection is a [feed](super::feed).
-    pub(super) news: Option<News>,
+    pub(super) news: Option<Pending>,
 }
 
 impl Translator for Inbox {
@@ -73,7 +73,7 @@ impl Translator for Inbox {
     fn session_ended(&self) -> bool {
         let mut mail = self.0.lock();
         mail.is_open = false;
-        mail.news.iter_mut().for_each(News::ring);
+        mail.news.iter_mut().for_each(Pending::ring);
         false
     }
 }
