@@ -10,7 +10,7 @@ use crate::domain::Message;
 use crate::server::chat_state::rooms::members::{Member, Members, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::old_lists;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6};
 use crate::server::chat_state::{Rights, RoomEditor};
 
 impl Sites {
@@ -29,6 +29,12 @@ impl Sites {
     /// Whether the record of the account `user` lists `room_id`.
     fn has_joined(&self, user: &str, room_id: &str) -> bool {
         self.directory.person(user).is_some_and(|it| it.rooms.contains(room_id))
+    }
+
+    /// Whether the record of the account `user` is older than its last KICK out of `room_id`.
+    fn is_kicked_since_joining(&self, user: &str, room_id: &str) -> bool {
+        let known = self.directory.person(user).and_then(|person| person.kicks.get(room_id));
+        self.directory.last_kick(user, room_id).as_ref() > known
     }
 }
 
@@ -75,8 +81,11 @@ impl RoomEditor<'_> {
         if was_private && !self.rooms.is_private(room_id) {
             // Their sites have learnt earlier that the room is public.
             let (users, sites) = (self.people.accounts().keys(), self.sites);
-            let joined = users.filter(|it| {
-                (sites.has_rules(V0_5) || sites.is_elsewhere(it)) && sites.has_joined(it, room_id)
+            let has_rules_0_6 = self.now.has_rules(V0_6);
+            let joined = users.filter(|user| {
+                (sites.has_rules(V0_5) || sites.is_elsewhere(user))
+                    && sites.has_joined(user, room_id)
+                    && !(has_rules_0_6 && sites.is_kicked_since_joining(user, room_id))
             });
             joined.for_each(|user| self.enter(user, room_id));
         }
