@@ -19,7 +19,7 @@ bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, 
 	@$(MEASURE) -- bench peers $(WORKLOADS) $(OPTIONS)
 
 bench-team: ## measure the delay for people with accounts, WebSocket and TLS, how many three servers carry, and the failover of a crowd
-	@$(MEASURE) -- bench team $(OPTIONS)
+	@MALLOC_ARENA_MAX=2 GLIBC_TUNABLES=glibc.malloc.tcache_count=0 $(MEASURE) -- bench team $(OPTIONS)
 
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
 	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"

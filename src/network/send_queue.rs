@@ -9,8 +9,8 @@
 //! ```
 //!
 //! A message to a hundred members is framed once, and each of their queues holds a reference. A frame for one
-//! connection alone, such as an ACK, is copied into the queue's own buffer, which is reused after each flush. So
-//! queueing and sending allocate nothing per member.
+//! connection alone, such as an ACK, is copied into the queue's own buffer, which is kept only while it is small. So
+//! a quiet connection holds no memory that a burst has needed.
 //!
 //! The queue knows where frames end, so that closing a connection never cuts a frame.
 
@@ -39,11 +39,11 @@ pub(super) const MSG_DONTWAIT: i32 = if cfg!(any(target_os = "linux", target_os 
     0x80
 };
 
-/// An own buffer larger than this is freed as soon as it is empty, in bytes.
-const IDLE_BYTES_MAX: usize = 4 * 1024;
+/// An own buffer larger than this is freed as soon as it is empty, in bytes. An ACK or a HEARTBEAT fits.
+const IDLE_BYTES_MAX: usize = 256;
 
 /// A list with a capacity of more entries than this is freed as soon as it is empty.
-const IDLE_ENTRIES_MAX: usize = 32;
+const IDLE_ENTRIES_MAX: usize = 8;
 
 /// Consecutive whole frames. Only the first frame of the queue may be partly sent.
 #[derive(Debug)]

@@ -8,10 +8,14 @@ from tests.harness.browser import ENTER, IS_FIREFOX, PASSWORD, Case
 
 EXPECTED = json.loads((Path(__file__).parents[2] / "lab/src/bench/crowd/page/requests.json").read_text())
 WATCH = """
-  window.sent = [];
+  [window.sent, window.told] = [[], []];
   const [send, repeat] = [WebSocket.prototype.send, setInterval];
   WebSocket.prototype.send = function (text) {
     const { type, content } = JSON.parse(text);
+    if (type === "CLIENT_JOIN") this.addEventListener("message", ({ data }) => {
+      const notice = JSON.parse(data);
+      if (notice.type === "STATUS" && !notice.message_id) told.push(notice.content.servers);
+    });
     // Only the last attempt to connect counts, and no sign of life.
     if (type === "CLIENT_JOIN") sent.length = 0;
     if (type !== "HEARTBEAT" || content?.shows) sent.push(type);
@@ -43,8 +47,7 @@ class Requests(Case):
         page.until("it has settled in", lambda: page.js("return /RESUME.*ROOMS/.test(sent) && sent.includes('READ')"))
         server.kill()
         expect("move")
-        page.js("poll()")
-        expect("poll")
+        self.assertEqual(" ".join(page.js("poll(); return sent")), EXPECTED["poll"])
         page.type("#field", "hello" + ENTER)
         expect("write and read")
         server.start()
@@ -55,3 +58,17 @@ class Requests(Case):
         expect("hidden move")
         page.js("hide(false)")
         page.until("it is current", lambda: {"PRESENCE", "ROSTER", "ROOMS", "STATUS"} <= set(page.js("return sent")))
+
+    def test_the_page_learns_of_its_role_and_of_a_failed_server_without_polling(self):
+        team = self.cluster(["127.0.0.1"] * 3)
+        team.add_user("ann", PASSWORD)
+        page = self.browser("about:blank")
+        page.devtools("Page.addScriptToEvaluateOnNewDocument", source=WATCH)
+        page.go(team.url())
+        own = team.named(page.log_in("ann", PASSWORD))
+        page.until("it has settled in", lambda: page.js("return /RESUME.*ROOMS/.test(sent)"))
+        self.assertTrue(page.js("return document.getElementById('show-admin').hidden"))
+        team.operate("user", "role", "ann", "admin")
+        page.until("it offers the administration", lambda: not page.js("return document.getElementById('show-admin').hidden"))
+        next(server for server in team.servers if server is not own).kill()
+        page.until("it is told of the failure", lambda: page.js("return told.some((servers) => servers.some(({ state }) => state === 'dead'))"))

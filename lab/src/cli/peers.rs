@@ -73,7 +73,7 @@ pub(super) struct TeamArgs {
     #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
     looking: Vec<usize>,
     /// What happens to those, one row each
-    #[arg(long, value_delimiter = ',', default_value = "steady,killed,hangs,rolling")]
+    #[arg(long, value_delimiter = ',', default_value = "idle,steady,killed,hangs,rolling")]
     events: Vec<team::Event>,
     /// Measure each number of --people again with this many bots in Socket Mode
     #[arg(long, value_name = "COUNT", default_value_t = 0)]

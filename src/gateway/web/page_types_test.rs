@@ -22,7 +22,6 @@ fn lists_of(kind: Kind) -> &'static str {
         T::Account | T::Login => "SENT_ONCE ANSWERS",
         T::Audit
         | T::Marked
-        | T::Status
         | T::Stats
         | T::History
         | T::Search
@@ -36,7 +35,7 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Roster
         | T::Resolve
         | T::Mail => "ANSWERS",
-        T::Home | T::Rooms | T::People => "ANSWERS ACCEPTS",
+        T::Home | T::Rooms | T::People | T::Status => "ANSWERS ACCEPTS",
         T::Command => "SENT_ONCE ACCEPTS",
         T::Update | T::Typing | T::Presence => "ACCEPTS",
         // The session has code of its own for the first of these, and never sees the others.

@@ -89,6 +89,17 @@ pub(crate) struct ClientTimer {
     asked: bool,
     /// An earlier deadline for the client, set because another client wants its name.
     doubted: Option<Instant>,
+    /// Its place in `clients_due`.
+    due: Instant,
+}
+
+impl ClientTimer {
+    /// When the client has to be asked, or given up, if it stays silent.
+    fn deadline(&self, timing: &DetectorTiming) -> Instant {
+        let next = if self.asked { timing.client_timeout } else { timing.client_heartbeat_after };
+        let deadline = self.since + next.min(timing.client_timeout);
+        self.doubted.map_or(deadline, |doubted| doubted.min(deadline))
+    }
 }
 
 /// The diagram's `FailureDetector`: one timer for each server and for each client of this server.
@@ -99,9 +110,8 @@ pub struct FailureDetector {
     timing: DetectorTiming,
     pub(crate) server_timers: BTreeMap<NodeId, ServerTimer>,
     pub(crate) client_timers: BTreeMap<String, ClientTimer>,
-    /// No client timer expires before this time, so the timers need no check until then. There may be tens of
-    /// thousands.
-    clients_due: Option<Instant>,
+    /// Each client, with a time before which its timer does not expire. A check skips the others: there may be tens of thousands.
+    clients_due: BTreeSet<(Instant, String)>,
     neighbors: BTreeSet<NodeId>,
     leader: Option<NodeId>,
     /// The number of heartbeats sent so far. Every [`FAR`]th goes to all servers.
@@ -119,7 +129,7 @@ impl FailureDetector {
             timing,
             server_timers: BTreeMap::new(),
             client_timers: BTreeMap::new(),
-            clients_due: None,
+            clients_due: BTreeSet::new(),
             neighbors: BTreeSet::new(),
             leader: None,
             beats: 0,
@@ -232,20 +242,40 @@ impl FailureDetector {
 
     /// [`reset_timer`](Self::reset_timer) for a client.
     pub fn heard_client(&mut self, session: &str, now: Instant) {
-        let timer = ClientTimer { since: now, asked: false, doubted: None };
+        let mut timer = ClientTimer { since: now, asked: false, doubted: None, due: now };
+        let deadline = timer.deadline(&self.timing);
         match self.client_timers.get_mut(session) {
-            Some(known) => *known = timer,
-            None => _ = self.client_timers.insert(session.into(), timer),
+            Some(known) if known.due <= deadline => {
+                *known = ClientTimer { due: known.due, ..timer }
+            }
+            _ => {
+                timer.due = deadline;
+                self.put_client(session.into(), timer);
+            }
         }
+    }
+
+    /// Replaces the timer of `session`, and its place among those that are due.
+    fn put_client(&mut self, session: String, timer: ClientTimer) {
+        self.take_client(&session);
+        self.clients_due.insert((timer.due, session.clone()));
+        self.client_timers.insert(session, timer);
+    }
+
+    fn take_client(&mut self, session: &str) -> Option<ClientTimer> {
+        let (session, timer) = self.client_timers.remove_entry(session)?;
+        self.clients_due.remove(&(timer.due, session));
+        Some(timer)
     }
 
     /// Requires a sign of life from the client of `session` until `deadline`. False if it already has such a deadline,
     /// or is not watched.
     pub fn doubt_client(&mut self, session: &str, deadline: Instant) -> bool {
-        let timer = self.client_timers.get_mut(session).filter(|timer| timer.doubted.is_none());
+        let timer = self.client_timers.get(session).filter(|timer| timer.doubted.is_none());
         let Some(timer) = timer else { return false };
-        timer.doubted = Some(deadline);
-        self.clients_due = self.clients_due.map(|due| due.min(deadline));
+        let doubted =
+            ClientTimer { doubted: Some(deadline), due: timer.due.min(deadline), ..*timer };
+        self.put_client(session.into(), doubted);
         true
     }
 
@@ -277,9 +307,7 @@ impl FailureDetector {
                 timer.state = Liveness::Suspect;
             }
         }
-        if self.clients_due.is_none_or(|due| now >= due) {
-            self.check_clients(now, &mut events, &mut failed);
-        }
+        self.check_clients(now, &mut events, &mut failed);
         events.extend(failed.iter().filter_map(|(kind, id)| self.on_failure_detected(id, *kind)));
         events
     }
@@ -291,23 +319,23 @@ impl FailureDetector {
         events: &mut Vec<DetectorEvent>,
         failed: &mut Vec<(TimerType, String)>,
     ) {
-        // A client that connects later does not expire earlier.
-        let asked_after = self.timing.client_heartbeat_after;
-        let mut due = now + asked_after.min(self.timing.client_timeout);
-        for (session, timer) in &mut self.client_timers {
+        let due = self.clients_due.iter().take_while(|(due, _)| *due <= now).count();
+        let due = std::iter::from_fn(|| self.clients_due.pop_first()).take(due);
+        for session in due.map(|(_, session)| session).collect::<BTreeSet<_>>() {
+            let Some(timer) = self.client_timers.get_mut(&session) else { continue };
             let silence = now.saturating_duration_since(timer.since);
             let is_over = timer.doubted.is_some_and(|deadline| now >= deadline);
             if silence >= self.timing.client_timeout || is_over {
-                failed.push((TimerType::Client, session.clone()));
-            } else if !timer.asked && silence >= self.timing.client_heartbeat_after {
+                failed.push((TimerType::Client, session));
+                continue;
+            }
+            if !timer.asked && silence >= self.timing.client_heartbeat_after {
                 timer.asked = true;
                 events.push(DetectorEvent::ClientSilent(session.clone()));
             }
-            let next = if timer.asked { self.timing.client_timeout } else { asked_after };
-            due = due.min(timer.since + next.min(self.timing.client_timeout));
-            due = timer.doubted.map_or(due, |deadline| due.min(deadline));
+            timer.due = timer.deadline(&self.timing);
+            self.clients_due.insert((timer.due, session));
         }
-        self.clients_due = Some(due);
     }
 
     /// Handles an expired timer. A server is dead until it is heard again; a client is no longer watched. `None` if
@@ -326,7 +354,7 @@ impl FailureDetector {
                 Some(DetectorEvent::Failed(id))
             }
             TimerType::Client => {
-                self.client_timers.remove(id);
+                self.take_client(id);
                 Some(DetectorEvent::ClientFailed(id.into()))
             }
         }
@@ -353,7 +381,7 @@ impl FailureDetector {
     pub fn forget(&mut self, id: &str, timer_type: TimerType) {
         match timer_type {
             TimerType::Server => self.server_timers.retain(|known, _| known.as_str() != id),
-            TimerType::Client => _ = self.client_timers.remove(id),
+            TimerType::Client => _ = self.take_client(id),
         }
     }
 }

@@ -17,11 +17,15 @@ use std::time::{Duration, Instant};
 use indexmap::IndexMap;
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{self, Profile, SessionPresence, UserStatus};
+use crate::domain::content::{Profile, SessionPresence};
 use crate::domain::fast_map::FastHash;
 use crate::domain::{Incarnation, Message, NodeId};
 use crate::server::core::status::first_page;
 use crate::server::core::watchers::Watchers;
+
+mod session_info;
+
+pub use session_info::SessionInfo;
 
 /// How long a lost session may take to reconnect before others are notified that it left.
 pub const GRACE: Duration = Duration::from_secs(4);
@@ -31,72 +35,6 @@ pub(crate) const SESSIONS_MAX: usize = 50;
 
 /// The greatest connection count accepted from a client. This leaves room for later connections.
 const CONNECTION_MAX: u64 = NUMBER_MAX / 2;
-
-/// A user's session on any server.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SessionInfo {
-    /// The user's name.
-    pub user: String,
-    /// The server that it is, or was last, connected to.
-    pub node: NodeId,
-    /// The incarnation of that server, in designs with a log.
-    pub server: Option<Incarnation>,
-    /// The number of the last change that this server has requested, in designs with a log.
-    pub change: u64,
-    /// The number of its connections.
-    pub epoch: u64,
-    /// Whether it has logged in to an account, and so shares its name with other sessions.
-    pub logged_in: bool,
-    /// The rooms that the session is in, sorted. A `Vec`, here and in the index of names, because a set with one entry
-    /// takes 280 bytes.
-    pub rooms: Vec<String>,
-    /// When its connection was lost, if it is away.
-    pub away_since: Option<Instant>,
-    /// How the user wants to be shown.
-    pub profile: Option<Arc<Profile>>,
-    /// Why it leaves, if it has said so.
-    pub reason: String,
-    /// Whether it is away because its server was lost.
-    pub(crate) has_lost_server: bool,
-}
-
-impl SessionInfo {
-    /// The session as other servers and snapshots have it.
-    pub(crate) fn told(&self) -> SessionPresence {
-        let Self { user, epoch, logged_in, rooms, profile, .. } = self.clone();
-        SessionPresence { user, epoch, logged_in, rooms, profile }
-    }
-
-    /// What others may know of the user, without rooms.
-    pub fn status(&self) -> UserStatus {
-        UserStatus {
-            name: self.user.clone(),
-            node: self.node.clone(),
-            logged_in: self.logged_in,
-            rooms: Vec::new(),
-            away: None,
-            profile: self.profile.as_deref().cloned().unwrap_or_default(),
-        }
-    }
-
-    /// What servers tell each other of `session`, of which this is known.
-    pub fn announced(&self, session: &str) -> content::Presence {
-        let Self { epoch, logged_in, .. } = *self;
-        let (session, reason) = (session.into(), self.reason.clone());
-        content::Presence { session, epoch, logged_in, reason, ..content::Presence::default() }
-    }
-
-    /// Whether its user wants to see what was said while no client was connected.
-    pub fn wants_missed(&self) -> bool {
-        self.profile.as_ref().is_some_and(|profile| profile.wants_missed())
-    }
-
-    /// Whether the session has connected again since its `connection`th connection. False if the client does not count
-    /// its connections.
-    pub fn is_after(&self, connection: Option<u64>) -> bool {
-        connection.is_some_and(|connection| connection < self.epoch)
-    }
-}
 
 /// The sessions of all servers, by session, name and room.
 #[derive(Debug, Default)]
@@ -114,7 +52,7 @@ pub struct Presence {
     /// The sessions that are away, so that a tick need not check all sessions.
     away: BTreeSet<String>,
     /// The sessions in each room.
-    rooms: BTreeMap<String, BTreeSet<String>>,
+    rooms: BTreeMap<String, BTreeSet<Arc<str>>>,
     /// How many of them are further sessions of the same users. Rooms without any are absent.
     repeated: BTreeMap<String, usize>,
     /// Who wants to know when a user comes or goes.
@@ -131,6 +69,18 @@ impl Presence {
     /// All sessions, in no order.
     pub fn all(&self) -> impl Iterator<Item = (&String, &SessionInfo)> {
         self.sessions.iter()
+    }
+
+    /// Up to `most` sessions from the place `*next` on, which then moves behind them, or back to the beginning.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn next_turn(
+        &self,
+        next: &mut usize,
+        most: usize,
+    ) -> impl Iterator<Item = (&String, &SessionInfo)> + use<'_> {
+        let end = self.sessions.len().min(*next + most);
+        let start = std::mem::replace(next, if end == self.sessions.len() { 0 } else { end });
+        self.sessions[start.min(end)..end].iter()
     }
 
     /// Whether `session` is in `room_id`, or another session of its account is. Another guest with the name does not count.
@@ -197,6 +147,7 @@ impl Presence {
             return true;
         }
         let info = SessionInfo {
+            id: session.into(),
             user: user.into(),
             node: node.clone(),
             server: None,
@@ -287,7 +238,7 @@ impl Presence {
         if !insert_sorted(&mut info.rooms, room_id) {
             return false;
         }
-        self.rooms.entry(room_id.into()).or_default().insert(session.into());
+        self.rooms.entry(room_id.into()).or_default().insert(Arc::clone(&info.id));
         let user = info.user.clone();
         if self.has_other_session(&user, room_id, session) {
             *self.repeated.entry(room_id.into()).or_default() += 1;
@@ -416,8 +367,7 @@ impl Presence {
     /// The sessions in `room_id`, on all servers.
     pub fn sessions_in(&self, room_id: &str) -> impl Iterator<Item = (&str, &SessionInfo)> {
         let sessions = self.rooms.get(room_id).into_iter().flatten();
-        sessions
-            .filter_map(|session| self.sessions.get(session).map(|info| (session.as_str(), info)))
+        sessions.filter_map(|session| self.sessions.get(&**session).map(|info| (&**session, info)))
     }
 
     /// The users of the first `sessions_max` sessions in `room_id` after the session `after`, sorted. A user counts with the
@@ -434,11 +384,11 @@ impl Presence {
         let users = sessions.iter().filter_map(|session| {
             let user = &self.get(session)?.user;
             let first = self.sessions_of(user).iter().find(|id| self.is_in(id, room_id));
-            (first == Some(*session)).then(|| user.clone())
+            (first.map(String::as_str) == Some(&***session)).then(|| user.clone())
         });
         let mut users: Vec<String> = users.collect();
         users.sort_unstable();
-        (users, sessions.last().filter(|_| has_more).map(|last| (*last).clone()))
+        (users, sessions.last().filter(|_| has_more).map(ToString::to_string))
     }
 
     /// The number of users in `room_id`.

@@ -1,14 +1,15 @@
-//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE and COMMAND.
+//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE, STATUS and COMMAND.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
+use serde_json::json;
 
 use super::commands::audit::note_visit;
 use super::queries::events::EventReaders;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
-use crate::domain::content::{Accepts, Visits};
+use crate::domain::content::{Accepts, Liveness, ServerStatus, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::messages::revisions::as_update;
@@ -39,6 +40,8 @@ pub(super) struct Listeners {
     of_context: BTreeSet<ConnId>,
     pub(super) event_readers: EventReaders,
     pub(super) watching: Watching,
+    /// The servers, as the last STATUS notice has listed them.
+    servers: Vec<ServerStatus>,
 }
 
 impl Listeners {
@@ -99,6 +102,29 @@ impl Listeners {
     /// Tells all clients that the answer to a question of `kind` has changed.
     pub(super) fn ask_all_again(&self, core: &Core, kind: Kind, step: &Step) {
         self.send(self.accepted.keys().copied(), &Message::of(kind, core.server_id.as_str()), step);
+    }
+
+    /// Sends the list of servers if one has come, gone, moved, failed or recovered. The batches spread these writes.
+    pub(super) fn tell_changed_servers(&mut self, core: &Core, step: &Step) {
+        let lasting = |server: ServerStatus| {
+            let state =
+                if server.state == Liveness::Dead { Liveness::Dead } else { Liveness::Alive };
+            ServerStatus { state, last_heartbeat_ms: None, healthy: None, ..server }
+        };
+        let servers: Vec<_> = core.server_statuses(step).into_iter().map(lasting).collect();
+        if servers == self.servers {
+            return;
+        }
+        let notice = Message::of(Kind::Status, core.server_id.as_str())
+            .with_content(&json!({ "servers": servers }));
+        self.servers = servers;
+        let conns = self.accepted.keys().copied().filter(|conn| self.accepts(*conn, Kind::Status));
+        let conns: Vec<_> = conns.collect();
+        if !conns.is_empty() {
+            let mut frames = Frames::default();
+            frames.push(|out| out.extend_from_slice(&notice.to_frame()));
+            step.cm.send_batched(&conns, frames);
+        }
     }
 
     /// Tells the clients of accounts whose rooms or inbox the applied entries after the index `before` have changed, and those that show all members of a room.

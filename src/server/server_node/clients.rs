@@ -3,7 +3,7 @@
 //! A request that cannot be handled yet (no leader, or the room's history is not here) changes nothing and is retried
 //! later. So each handler checks everything before it changes anything.
 
-use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome};
+use crate::domain::content::{Accepts, ClientHeartbeat, ClientJoin, Leave, Welcome};
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::{check_name, missing, parse};
 use crate::domain::{Content, Kind, RequestError, Secret};
@@ -27,6 +27,9 @@ struct NamedWelcome<'a> {
     /// The user name, after a login with an e-mail address.
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<&'a str>,
+    /// Whether the client gets the notice STATUS, and so need not repeat any question.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    tells_changes: bool,
 }
 
 impl ServerNode {
@@ -86,7 +89,10 @@ impl ServerNode {
         self.engine.welcome(&self.core, session, &join, &mut welcome);
         let (chat_url, user) =
             (self.core.limits.chat_url.as_deref(), by_address.as_ref().map(|_| user));
-        let welcome = NamedWelcome { welcome, chat_url, user };
+        let Accepts { accepts } = msg.content.parse().unwrap_or_default();
+        let tells_changes =
+            welcome.log_time.is_some() && accepts.iter().any(|name| name == Kind::Status.as_str());
+        let welcome = NamedWelcome { welcome, chat_url, user, tells_changes };
         request.send(&self.core.ack(msg).with_content(&welcome));
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! The rows of `bench team` in which one person in four is looking. Only those write. The rows share their servers.
 //!
 //! ```text
+//!   idle      everybody is connected, and nobody writes
 //!   steady    each person stands for one message in `--every`
 //!   killed    the load of a crowd; the leader is killed, and those who were looking there write at once
 //!   hangs     the same, but the leader is suspended, so that only silence reveals it
@@ -20,6 +21,7 @@ use crate::bench::watch::{Halt, Watch};
 /// What happens during a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Event {
+    Idle,
     Steady,
     Killed,
     Hangs,
@@ -60,7 +62,7 @@ pub(in crate::bench) fn run(
                 notes.push(format!("The other servers sync {each:.1} times for one move.\n"));
                 crowd.start_again(leader, &mut [], watch)?;
             }
-            Event::Rolling => {}
+            Event::Idle | Event::Rolling => {}
         }
         rows.push(row);
         if crowd.missing() + crowd.ledger.twice > 0 {
@@ -102,6 +104,7 @@ impl Crowd {
             (self.links.now(), if is_failure { settings.crowd_every } else { settings.every });
         let mut habits: Vec<Habit> =
             vec![(now, every.as_nanos() as u64 / people, Page::write_to_some)];
+        habits.retain(|_| event != Event::Idle);
         for (number, page) in (0..).zip(&mut self.pages) {
             page.silence = Some(Silence::since(now + number * 2 * SECOND / people));
         }
@@ -121,7 +124,9 @@ impl Crowd {
         };
         let (before, end, moving) = (read(self), self.links.now() + lasts, self.people_at(leader));
         match event {
-            Event::Steady => self.work_until(&mut habits, watch, |_, now| now >= end)?,
+            Event::Idle | Event::Steady => {
+                self.work_until(&mut habits, watch, |_, now| now >= end)?;
+            }
             Event::Killed | Event::Hangs => self.lose(leader, event, &mut habits, watch)?,
             Event::Rolling => {
                 (0..settings.servers).try_for_each(|it| self.restart(it, &mut habits, watch))?;
@@ -131,7 +136,11 @@ impl Crowd {
         let [seconds, cpu, own, messages, entries, reads] =
             [0, 1, 2, 3, 4, 5].map(|it| after[it] - before[it]);
         let kib: u64 = self.cluster.servers().iter().filter_map(|it| resident_kib(it.pid()?)).sum();
-        let (unit, per) = if is_failure { ("move", moving) } else { ("message", messages) };
+        let (unit, per) = match event {
+            Event::Idle => ("second", seconds),
+            Event::Killed | Event::Hangs => ("move", moving),
+            Event::Steady | Event::Rolling => ("message", messages),
+        };
         let note = format!(
             "{event:?} took {seconds:.0} s, with {messages} messages. Causes of moves: {:?}.\n\
              For one {unit} there are {:.1} entries, {:.1} writes to pages, and these frames: {}.\n",
@@ -144,17 +153,13 @@ impl Crowd {
         self.run_until(WAIT_MAX / 3, watch, |crowd, _| {
             crowd.pages.iter().all(Page::is_idle) && crowd.missing() == 0
         })?;
-        let mut row = vec![format!("{people}, {event:?}").to_lowercase()];
-        row.extend([self.missing(), self.ledger.twice].map(|it| grouped(it as f64)));
-        let [hidden, shown] = &mut self.ledger.delays;
-        row.extend([
-            percentile(shown, 50),
-            percentile(shown, 99),
-            percentile(hidden, 99),
-            percentile(&mut self.ledger.moves, 99),
-        ]);
+        let mut row = self.row_of_delays(event);
         // The processor time of a server is lost with its process.
-        let cpu = if event == Event::Steady { format!("{:.2}", cpu / seconds) } else { "-".into() };
+        let cpu = if matches!(event, Event::Idle | Event::Steady) {
+            format!("{:.3}", cpu / seconds)
+        } else {
+            "-".into()
+        };
         row.extend([
             duration(self.ledger.longest_wait as f64 / 1e3),
             cpu,
@@ -163,6 +168,20 @@ impl Crowd {
         ]);
 
         Ok((row, note))
+    }
+
+    /// The first columns of a row.
+    fn row_of_delays(&mut self, event: Event) -> Vec<String> {
+        let mut row = vec![format!("{}, {event:?}", self.pages.len()).to_lowercase()];
+        row.extend([self.missing(), self.ledger.twice].map(|count| grouped(count as f64)));
+        let [hidden, shown] = &mut self.ledger.delays;
+        row.extend([
+            percentile(shown, 50),
+            percentile(shown, 99),
+            percentile(hidden, 99),
+            percentile(&mut self.ledger.moves, 99),
+        ]);
+        row
     }
 
     fn people_at(&self, server: usize) -> f64 {

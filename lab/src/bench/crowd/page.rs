@@ -19,6 +19,8 @@ use super::{MS, SECOND};
 use crate::bench::dialect::web_socket::{ROOMS_OF_PERSON, put, token_of, upgrade};
 use crate::bench::team::MEMBERS;
 
+mod questions;
+
 /// The index of the room with everybody among a person's rooms.
 const EVERYBODY: usize = ROOMS_OF_PERSON;
 /// One of this many people looks at the page, which then marks the open room as read.
@@ -54,6 +56,8 @@ struct Session {
     /// The log's time and position at the first welcome.
     began: Option<(u64, u64)>,
     requests: usize,
+    /// Whether the server tells of changes. If not, it is older, and this acts as the page of that version, which polls.
+    is_told: bool,
     /// The attempts to connect since the last success.
     tries: u32,
     views: [Option<View>; EVERYBODY + 1],
@@ -176,11 +180,13 @@ impl Page {
         self.stage = Stage::Leaving;
     }
 
-    /// From now on it polls, and answers notices. Before, that would slow the arrival and blur the cost of a login.
+    /// From now on it answers notices, and polls an older server. Before, that would slow the arrival and blur the cost of a login.
     pub(super) fn begin_work(&mut self, now: u64) {
         self.timers.poll = now + self.rng.u64(..self.poll_every());
         // As if it had been open for long.
-        self.timers.rooms = now + self.rng.u64(..self.poll_every() * 3 / 2);
+        if !self.session.is_told {
+            self.timers.rooms = now + self.rng.u64(..self.poll_every() * 3 / 2);
+        }
     }
 
     pub(super) fn write_to_some(&mut self, now: u64, ledger: &mut Ledger) {
@@ -263,7 +269,7 @@ impl Page {
         if self.stage != Stage::In {
             return;
         }
-        if now >= self.timers.poll {
+        if now >= self.timers.poll && !self.session.is_told {
             self.timers.poll = now + self.poll_every();
             self.poll();
         }
@@ -280,6 +286,7 @@ impl Page {
             self.ask_own_data();
             if !self.rests() {
                 self.ask('x', "ROSTER", Some(self.open_room()), "{}");
+                self.session.is_told.then(|| self.poll());
             }
         }
         if self.looks()
@@ -319,7 +326,10 @@ impl Page {
                 self.timers.lists = self.timers.lists.min(now + 60 * MS);
             }
             ("ROOMS", Some(b'l')) => self.join(|_| true),
-            ("PEOPLE", None) => self.ask('x', "ROSTER", Some(self.open_room()), "{}"),
+            ("PEOPLE", None) => {
+                self.session.is_told.then(|| self.ask('x', "ACCOUNT", None, r#"{"kind":"own"}"#));
+                self.ask('x', "ROSTER", Some(self.open_room()), "{}");
+            }
             ("RESUME", _) => self.resumed(body, now, ledger),
             ("ROSTER", _) => {
                 let key = br#""name":""#;
@@ -335,7 +345,7 @@ impl Page {
         let mut content = json!({
             "secret": format!("{:032x}", self.session.secret),
             "connection": self.place.map(|it| it + 1),
-            "accepts": ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE"],
+            "accepts": ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "STATUS"],
         });
         match self.session.began {
             Some((since, after)) => {
@@ -350,6 +360,7 @@ impl Page {
 
     fn welcomed(&mut self, body: &[u8]) {
         self.stage = Stage::Asking;
+        self.session.is_told = memmem::find(body, br#""tells_changes":true"#).is_some();
         self.session.began.get_or_insert((number(body, br#""log_time":"#), position(body)));
         let positions = self.session.views.each_ref().map(|it| it.as_ref().map(|view| view.last));
         if let Some(after) = positions[0].filter(|_| positions.iter().all(|it| *it == positions[0]))
@@ -431,7 +442,7 @@ impl Page {
         if room == Some(self.open_room()) {
             self.session.unread = Some(number(body, br#""timestamp":"#));
         }
-        if self.timers.rooms == NEVER {
+        if self.timers.rooms == NEVER && !self.session.is_told {
             self.timers.rooms = now + self.rng.u64(self.poll_every()..2 * self.poll_every());
         }
     }
@@ -453,33 +464,6 @@ impl Page {
         }
         let pause = error["retry_after_s"].as_u64().unwrap_or(0) * self.rng.u64(SECOND..1500 * MS);
         self.retry(error["code"].as_str().unwrap_or_default(), now + pause, ledger);
-    }
-
-    fn poll(&mut self) {
-        self.ask('x', "STATUS", None, r#"{"after":"zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz"}"#);
-        self.ask('x', "ACCOUNT", None, r#"{"kind":"own"}"#);
-        self.ask('x', "ACCOUNT", None, r#"{"kind":"remember"}"#);
-    }
-
-    fn ask_lists(&mut self, letter: char) {
-        (self.timers.lists, self.timers.rooms) = (NEVER, NEVER);
-        self.ask(letter, "ROOMS", None, "");
-        self.ask('x', "INBOX", None, "");
-    }
-
-    fn ask_own_data(&mut self) {
-        self.ask('x', "HOME", None, if self.is_old { "" } else { r#"{"emoji":true}"# });
-        self.ask('x', "PEOPLE", None, &format!(r#"{{"names":["{}"]}}"#, self.user));
-    }
-
-    fn ask(&mut self, letter: char, kind: &str, room: Option<usize>, content: &str) {
-        self.session.requests += 1;
-        let id = self.session.requests;
-        let room = room.map(|it| format!(r#","room_id":"{}""#, self.rooms[it])).unwrap_or_default();
-        let key = if content.is_empty() { "" } else { r#","content":"# };
-        let body =
-            format!(r#"{{"message_id":"{letter}{id}","type":"{kind}"{room}{key}{content}}}"#);
-        put(&body, &mut self.out);
     }
 
     fn open_room(&self) -> usize {

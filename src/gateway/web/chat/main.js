@@ -54,6 +54,8 @@ import { clearView, refresh } from "./shell/view.js";
 
 // How often the page asks for new servers, renews the login, and looks whether it is another day.
 const UPKEEP_MS = 30_000;
+// A server that tells of changes is asked only this often, which renews the login.
+const RENEW_MS = 60 * 60_000;
 const FIRST_ROOMS_MS = 300;
 // After a move, what is not needed to write waits for a random time in this range: a whole company may be moving.
 const CATCH_UP_MS = { least: 3000, spread: 5000 };
@@ -64,6 +66,7 @@ let inbox = null;
 let isEntered = false;
 let cancelCatchUp = () => {};
 let unpolledMs = 0;
+let askedAt = 0;
 // Whether the members and their presence wait until the page is shown.
 let lacksMembers = false;
 
@@ -163,17 +166,21 @@ function onRead(room) {
 
 function poll() {
   unpolledMs += UPKEEP_MS;
-  if (unpolledMs >= routineWait(UPKEEP_MS)) keepUp();
+  if (unpolledMs >= routineWait(UPKEEP_MS)) keepUp(!chat.session?.tellsChanges || Date.now() >= askedAt + RENEW_MS);
 }
 
-function keepUp() {
+// Unless it `asks`, the page relies on the server's notices for its account and the list of servers.
+function keepUp(asks = true) {
   unpolledMs = 0;
   const { session } = chat;
   if (session?.isOnline) {
     entrance.confirm(session.name);
     search.recheck();
-    if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.put(questions.login({ kind })));
-    act(session.put(questions.servers()));
+    if (asks) {
+      askedAt = Date.now();
+      if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.put(questions.login({ kind })));
+      act(session.put(questions.servers()));
+    } else reach.recheck(session);
     // The last of the older servers may have been upgraded.
     if (!people.isTeam) people.refresher.soon();
     if (chat.roster.isKept && !home.isKept) home.refresher.soon();
@@ -183,6 +190,7 @@ function keepUp() {
 }
 
 function askPeopleAgain() {
+  if (chat.session.hasAccount) act(chat.session.put(questions.login({ kind: "own" })));
   people.outdated();
   chat.members.refresher.soon();
 }
@@ -203,11 +211,17 @@ function catchUp() {
   keepPush();
 }
 
+// A hidden page keeps up when it is shown.
+function catchUpAfterMove() {
+  catchUp();
+  if (chat.session?.tellsChanges && !document.hidden) keepUp();
+}
+
 async function settleIn() {
   const { unsent, hasMembers } = chat.session;
   outage.ends();
   cancelCatchUp();
-  if (hasMembers) cancelCatchUp = after(CATCH_UP_MS.least + Math.random() * CATCH_UP_MS.spread, catchUp);
+  if (hasMembers) cancelCatchUp = after(CATCH_UP_MS.least + Math.random() * CATCH_UP_MS.spread, catchUpAfterMove);
   else {
     catchUp();
     keepUp();
@@ -369,12 +383,12 @@ onAddress((hash) => {
   else if (chat.present && isRoom(id)) open(id);
 });
 // The user may have mended a certificate in another window.
-window.onfocus = keepUp;
+window.onfocus = () => keepUp();
 document.onvisibilitychange = () => {
   if (document.hidden) chat.reading?.tell();
   else {
     if (lacksMembers) askMembers();
-    if (unpolledMs > 0) keepUp();
+    if (unpolledMs > 0 || chat.session?.tellsChanges) keepUp();
     askAgain();
   }
   changed();

@@ -63,8 +63,9 @@ pub struct Account {
     /// A login with a password counts only if it was checked at this index or later.
     #[serde(default)]
     pub(crate) password_since: Index,
+    /// Boxed, because a map with one entry has space for eleven.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    tokens: BTreeMap<TokenId, KnownToken>,
+    tokens: BTreeMap<TokenId, Box<KnownToken>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) card: Option<std::sync::Arc<Card>>,
     /// How its owner is shown; empty for the user name.
@@ -199,7 +200,7 @@ impl Account {
 
     /// Its lasting logins at the log time `now_ms`, for a session that has logged in with the token `used`.
     pub(crate) fn devices(&self, used: Option<TokenId>, now_ms: u64) -> Vec<Device> {
-        let lasting = self.tokens.iter().filter(|(id, it)| id.is_lasting() && !it.is_over(now_ms));
+        let lasting = self.known_tokens().filter(|(id, it)| id.is_lasting() && !it.is_over(now_ms));
         let device = |(id, known): (&TokenId, &KnownToken)| Device {
             token: *id,
             device: known.device.clone(),
@@ -233,7 +234,7 @@ impl Account {
         self.verifier = match login {
             NewLogin::Verifier(verifier) => Some(verifier.clone()),
             NewLogin::Invitation(token) => {
-                self.tokens.insert(token.id, KnownToken::new(*token, true, now_ms));
+                self.tokens.insert(token.id, KnownToken::new(*token, true, now_ms).into());
                 None
             }
         };
@@ -248,7 +249,11 @@ impl Account {
         let known =
             |ms| KnownToken { expires_ms: Some(ms), invites: true, ..KnownToken::default() };
         self.tokens.retain(|id, _| former.is_none_or(|it| it.0 != *id));
-        self.tokens.extend(new.map(|(id, ms)| (id, known(ms))));
+        self.tokens.extend(new.map(|(id, ms)| (id, known(ms).into())));
+    }
+
+    fn known_tokens(&self) -> impl Iterator<Item = (&TokenId, &KnownToken)> {
+        self.tokens.iter().map(|(id, token)| (id, &**token))
     }
 
     /// Adds `token`, or renews it. A lasting one names its `device`.
@@ -262,8 +267,10 @@ impl Account {
         }
         let renewed = self.tokens.remove(&token.id).filter(|_| device.is_empty());
         let device = renewed.map_or(device, |known| known.device);
-        self.tokens
-            .insert(token.id, KnownToken { device, ..KnownToken::new(token, false, now_ms) });
+        self.tokens.insert(
+            token.id,
+            KnownToken { device, ..KnownToken::new(token, false, now_ms) }.into(),
+        );
         Ok(())
     }
 
@@ -291,7 +298,7 @@ impl Account {
             role: self.role,
             disabled: self.is_disabled,
             has_password: self.verifier.is_some(),
-            tokens: self.tokens.iter().filter(|_| !self.has_moved).map(told).collect(),
+            tokens: self.known_tokens().filter(|_| !self.has_moved).map(told).collect(),
         }
     }
 }

@@ -54,6 +54,9 @@ use crate::server::replicated_log::login::validity::end_former_owners;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
+/// The most sessions that one turn compares with the clients here.
+const COMPARED_MAX: usize = 1000;
+
 mod missed;
 
 /// The most lost sessions that the leader ends in one step.
@@ -70,6 +73,8 @@ pub(super) const HANDLER: Handler = Handler {
 /// What this server remembers of presence, besides the replicated state.
 #[derive(Debug, Default)]
 pub(crate) struct PresenceNotes {
+    /// The place of the session with which the next comparison with the clients here begins.
+    next_compared: usize,
     /// The number of the last change that this server requested.
     last_change: u64,
     /// For each server that died: the log time up to which it had certainly applied the log.
@@ -248,6 +253,7 @@ impl LogEngine {
     /// Marks the sessions as away that are connected here according to the log, but whose clients have gone: a client can close its
     /// connection at any moment of a login.
     pub(crate) fn correct_presence(&mut self, core: &mut Core, step: &Step) {
+        let turn = core.presence.next_turn(&mut self.presence.next_compared, COMPARED_MAX);
         let awaited: BTreeSet<&String> = self.logins.awaited_sessions().collect();
         let is_gone = |(session, info): &(&String, &SessionInfo)| {
             info.server.as_ref() == Some(&core.config.incarnation)
@@ -256,8 +262,7 @@ impl LogEngine {
                 && self.forwards.waiting_of(session).0 == 0
                 && !awaited.contains(session)
         };
-        let gone: Vec<String> =
-            core.presence.all().filter(is_gone).map(|it| it.0.clone()).collect();
+        let gone: Vec<String> = turn.filter(is_gone).map(|it| it.0.clone()).collect();
         for session in gone {
             core.announce_as(Kind::ClientLeave, &session, "", true, step);
         }

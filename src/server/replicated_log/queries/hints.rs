@@ -21,7 +21,7 @@ use crate::server::step::Step;
 
 /// The most people whom one connection watches.
 const WATCHED_MAX: usize = 500;
-/// The most people whom a server looks at in one turn, because the node is locked meanwhile.
+/// The most people, and the most watchers, that a server looks at in one turn, because the node is locked meanwhile.
 const LOOKED_MAX: usize = 1000;
 /// How long a hidden page may take to notice that its server is lost, and to move.
 const HIDDEN_MOVE: std::time::Duration = std::time::Duration::from_secs(40);
@@ -32,25 +32,26 @@ type Hint = (Option<String>, Option<Arc<Card>>);
 /// Who watches whom.
 #[derive(Debug, Default)]
 pub(crate) struct Watching {
-    /// For each watched user: the hint that its watchers have, and their connections.
-    by_name: BTreeMap<String, (Hint, BTreeSet<ConnId>)>,
+    /// For each watched user: the hint that its watchers have, and their connections, sorted.
+    by_name: BTreeMap<Arc<str>, (Hint, Vec<ConnId>)>,
     by_conn: BTreeMap<ConnId, Watcher>,
-    /// The name with which the next turn begins.
-    next: String,
+    /// The name and the watcher with which the next turn begins.
+    next: (Arc<str>, u64),
 }
 
 /// A connection that watches people.
 #[derive(Debug, Default)]
 struct Watcher {
     user: String,
-    names: Vec<String>,
+    /// Shared with `by_name`.
+    names: Vec<Arc<str>>,
     /// Those of them that it may not know, and so takes for offline.
-    hidden: BTreeSet<String>,
+    hidden: BTreeSet<Arc<str>>,
 }
 
 impl Watcher {
     /// Asks again whom it may know. Returns the names for which that has changed.
-    fn check(&mut self, storage: &ReplicatedStorage) -> Vec<String> {
+    fn check(&mut self, storage: &ReplicatedStorage) -> Vec<Arc<str>> {
         let mut hidden = BTreeSet::new();
         if storage.people.is_restricted(&self.user) && !ChatFault::OpenPresence.is_planted() {
             hidden.extend(
@@ -75,40 +76,56 @@ impl Watching {
     /// `conn` watches nobody any more.
     pub(crate) fn forget(&mut self, conn: ConnId) {
         for name in self.by_conn.remove(&conn).unwrap_or_default().names {
-            if self
-                .by_name
-                .get_mut(&name)
-                .is_some_and(|(_, conns)| conns.remove(&conn) && conns.is_empty())
-            {
+            let Some((_, conns)) = self.by_name.get_mut(&name) else { continue };
+            if let Ok(place) = conns.binary_search(&conn) {
+                conns.remove(place);
+            }
+            if conns.is_empty() {
                 self.by_name.remove(&name);
             }
         }
     }
 
+    /// Adds `conn` to the watchers of `name`, and returns the shared copy of the name. A first watcher needs its `hint`.
+    fn watch(&mut self, conn: ConnId, name: &str, hint: impl FnOnce() -> Hint) -> Arc<str> {
+        let entry = self.by_name.entry(name.into());
+        let name = Arc::clone(entry.key());
+        let (_, conns) = entry.or_insert_with(|| (hint(), Vec::new()));
+        if let Err(place) = conns.binary_search(&conn) {
+            conns.insert(place, conn);
+        }
+        name
+    }
+
     /// Tells each connection what has changed since the last call.
     pub(crate) fn tell_changes(&mut self, storage: &ReplicatedStorage, core: &Core, step: &Step) {
-        let mut news: BTreeMap<ConnId, BTreeSet<String>> = BTreeMap::new();
-        for (conn, watcher) in &mut self.by_conn {
-            watcher
-                .check(storage)
-                .into_iter()
-                .for_each(|it| _ = news.entry(*conn).or_default().insert(it));
-        }
-        let mut turn = self.by_name.range_mut(std::mem::take(&mut self.next)..);
+        let mut news: BTreeMap<ConnId, BTreeSet<Arc<str>>> = BTreeMap::new();
+        let (next_name, next_watcher) = std::mem::take(&mut self.next);
+        let mut watchers = self.by_conn.range(ConnId(next_watcher)..).map(|(conn, _)| *conn);
+        news.extend(watchers.by_ref().take(LOOKED_MAX).map(|conn| (conn, BTreeSet::new())));
+        let mut turn = self.by_name.range_mut(next_name..);
         for (name, (told, conns)) in turn.by_ref().take(LOOKED_MAX) {
             let hint = hint_of(storage, core, name, step);
             if hint != *told {
-                let allowed = conns.iter().filter(|it| !self.by_conn[it].hidden.contains(name));
-                allowed.for_each(|conn| _ = news.entry(*conn).or_default().insert(name.clone()));
+                conns
+                    .iter()
+                    .for_each(|conn| _ = news.entry(*conn).or_default().insert(name.clone()));
                 *told = hint;
             }
         }
-        self.next = turn.next().map(|it| it.0.clone()).unwrap_or_default();
-        for (conn, names) in news {
+        let next_name = turn.next().map(|(name, _)| name.clone()).unwrap_or_default();
+        self.next = (next_name, watchers.next().map_or(0, |conn| conn.0));
+        for (conn, mut names) in news {
+            let Some(watcher) = self.by_conn.get_mut(&conn) else { continue };
+            // Nobody is told anything before its rights are checked.
+            let changed_rights = watcher.check(storage);
+            names.retain(|name| !watcher.hidden.contains(name));
+            names.extend(changed_rights);
+            if names.is_empty() {
+                continue;
+            }
             let mut hints = Hints::default();
-            names
-                .iter()
-                .for_each(|it| self.by_conn[&conn].add(&mut hints, it, &self.by_name[it].0));
+            names.iter().for_each(|name| watcher.add(&mut hints, name, &self.by_name[name].0));
             let notice = Message::of(Kind::Presence, core.server_id.as_str()).with_content(&hints);
             step.cm.send_deferred(&[conn], &notice.to_frame());
         }
@@ -128,14 +145,13 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // Made-up names would cost time each second.
     let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
     let (names, offline): (Vec<_>, _) = names.into_iter().partition(|it| exists(it));
+    let watch = |name: &String| watching.watch(conn, name, || hint_of(storage, core, name, step));
+    let names = names.iter().map(watch).collect();
     let mut watcher = Watcher { user: user.into(), names, hidden: BTreeSet::new() };
     watcher.check(storage);
     let mut hints = Hints { offline, ..Hints::default() };
     for name in &watcher.names {
-        let first = || (hint_of(storage, core, name, step), BTreeSet::new());
-        let (told, conns) = watching.by_name.entry(name.clone()).or_insert_with(first);
-        conns.insert(conn);
-        watcher.add(&mut hints, name, told);
+        watcher.add(&mut hints, name, &watching.by_name[name].0);
     }
     watching.by_conn.insert(conn, watcher);
     // The order must not tell which names exist.

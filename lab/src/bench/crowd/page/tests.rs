@@ -21,7 +21,7 @@ fn serve(page: &mut Page, ledger: &mut Ledger, start: u64) -> String {
             let (rooms, position) = (json!(page.rooms), 1 + ledger.count_written());
             for answer in answers {
                 let body = format!(
-                    r#"{{"message_id":{id},"type":"{answer}","room_id":{room},"position":{position},"content":{rooms}}}"#
+                    r#"{{"message_id":{id},"type":"{answer}","room_id":{room},"position":{position},"content":{rooms},"tells_changes":true}}"#
                 );
                 page.hear(body.as_bytes(), now, ledger);
             }

@@ -20,9 +20,9 @@ import { act, ask, chat, routineWait } from "./state.js";
 import { isolated } from "../text/text.js";
 import { startsTyping, stopsTyping } from "../messages/typing.js";
 
-// The page counts a new message at once. The servers confirm the counts after this time.
+// The page counts a new message at once. Where it may be wrong, the servers confirm the counts after this time.
 const RECOUNT_MS = 1000;
-// After an ordinary message in a listed room, so that a whole company does not ask at once.
+// After a reply or an imported message in a listed room, so that a whole company does not ask at once.
 const RECOUNT_LATE_MS = 30_000;
 
 // A room, and the excerpt and the thread that may have messages of it.
@@ -91,7 +91,8 @@ function onMessage({ room, chat: said }) {
   // A user who had only lost the connection is back.
   if (known.away.get(message.sender) === "") known.away.delete(message.sender);
   const isOrdinary = chat.session.hasMembers && known.listing && !known.isConversation && !(message.isMine && known.unread > 0);
-  recount(isOrdinary ? routineWait(RECOUNT_LATE_MS) * (1 + Math.random()) : RECOUNT_MS);
+  if (!isOrdinary) recount(RECOUNT_MS);
+  else if (thread || imported) recount(routineWait(RECOUNT_LATE_MS) * (1 + Math.random()));
   if (!imported) known.topic = topicOf(message.text) ?? known.topic;
   chat.members.heard(known, message.sender);
   if (known.isPrivate) chat.roster.watchPartners();

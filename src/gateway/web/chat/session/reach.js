@@ -15,14 +15,21 @@ export class Reach {
   #reachedAt = new Map();
   #failed = new Set();
   #trying = new Set();
+  #servers;
 
   // `ask()` requests the list of servers, for `learn`.
   constructor(ask) {
     this.ask = ask;
   }
 
+  // Tries the servers of the last list again, as far as that is due.
+  recheck(session) {
+    if (this.#servers) this.learn(this.#servers, session);
+  }
+
   // Takes the `servers` of a status from the server of `session`.
   async learn(servers, session) {
+    this.#servers = servers;
     const { homeId } = session.servers;
     keepForAll({ homeId, servers: servers.map(({ id, address }) => ({ id, address })) });
     const alive = servers.filter(({ id, state }) => id !== session.server && state === "alive");

@@ -19,7 +19,7 @@ import { Silence } from "./silence.js";
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
-const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME", "COMMAND"];
+const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME", "COMMAND", "STATUS"];
 const ANSWERS = ["AUDIT", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER", "RESOLVE", "TIMER", "MAIL"];
 
 export class Session {
@@ -215,7 +215,7 @@ export class Session {
     else if (type === "DELETE") this.#onDelete(message);
     else if (type === "UPDATE") this.#onUpdate(message);
     else if (type === "TYPING") this.#tell("typing", { room, name, root: message.content?.thread });
-    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell(type === "COMMAND" ? "botReply" : "outdated", { what: type, name, content: message.content ?? {} });
+    else if (ACCEPTS.includes(type) && type !== "STATUS" && !message.message_id) this.#tell(type === "COMMAND" ? "botReply" : "outdated", { what: type, name, content: message.content ?? {} });
     else if (ANSWERS.includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });
@@ -244,8 +244,8 @@ export class Session {
   }
 
   #onAnswer({ type, message_id: id, sender_id: name, content }) {
-    // The server also tells of a watched user without a request.
-    const request = type === "USERS" && !id ? { kind: "users", names: [name] } : this.#requests.take(id);
+    // The server also tells of a watched user, and of the servers, without a request.
+    const request = id ? this.#requests.take(id) : { USERS: { kind: "users", names: [name] }, STATUS: { kind: "servers" } }[type];
     const { event, next } = READERS[request?.kind]?.(request, content ?? {}) ?? {};
     if (next) this.#ask(next, request);
     if (event?.servers) this.servers.learn(event.servers, this.server, this.address);
@@ -292,7 +292,7 @@ export class Session {
     this.name = content?.user ?? this.name;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
-    this.chatUrl = content?.chat_url;
+    [this.chatUrl, this.tellsChanges] = [content?.chat_url, content?.tells_changes === true];
     this.#authenticated = content?.authenticated === true;
     if (this.password && !this.#authenticated) {
       // Otherwise the user would believe that the name is protected.

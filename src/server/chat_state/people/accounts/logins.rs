@@ -152,7 +152,7 @@ impl Account {
         let is_of_browser = |known| WayIn::of_token(token, known) == WayIn::BrowserLogin;
         self.has_moved
             && self.token(&token, now_ms).is_some()
-            && self.tokens.get(&token).is_some_and(is_of_browser)
+            && self.tokens.get(&token).map(Box::as_ref).is_some_and(is_of_browser)
     }
 
     /// Replaces the token `old` by `new`, which then has the same device and expiry. A repeat succeeds.
@@ -228,7 +228,7 @@ impl People {
         let expires_ms = account.linked.as_ref().map(|it| it.until_ms);
         let token =
             KnownToken { expires_ms, device, source: Some(Source::Owner), ..KnownToken::default() };
-        self.account_mut(&name)?.tokens.entry(id.lasting()).or_insert(token);
+        self.account_mut(&name)?.tokens.entry(id.lasting()).or_insert_with(|| token.into());
         Ok(Effect::Noted)
     }
 }
@@ -299,7 +299,7 @@ impl PeopleEditor<'_> {
             let own = account.tokens.values_mut().filter(|it| it.source == Some(Source::Owner));
             own.for_each(|it| it.expires_ms = token.expires_ms);
         }
-        account.tokens.insert(id, KnownToken { device, source: Some(source), ..token });
+        account.tokens.insert(id, KnownToken { device, source: Some(source), ..token }.into());
         Ok(if is_new || replaced.is_some() { Effect::Managed } else { Effect::Noted })
     }
 
