@@ -205,7 +205,7 @@ async (load) => {
         if (verdict === "gone") return [asked, now];
       }
     };
-    same([course(10), course(null), course(4 * 65_536)], [[2000, 3500], [5000, 8000], [2000, 7500]]);
+    same([course(10), course(null), course(4 * 65_536)], [[2000, 3500], [12_000, 15_000], [2000, 7500]]);
     const slept = new Silence(0);
     same([slept.tick(60_000, 10), slept.tick(60_500, 10)], ["ask", "wait"]);
     const throttled = new Silence(0);

@@ -97,9 +97,16 @@ impl TlsSession {
             let session = match &mut *state {
                 State::Hello(acceptor, tls) => {
                     acceptor.read_tls(&mut records)?;
-                    match answer_hello(acceptor, tls) {
-                        Ok(None) => {}
-                        Ok(Some(session)) => *state = session,
+                    let accepted = match acceptor.accept() {
+                        Ok(None) => continue,
+                        Ok(Some(accepted)) => {
+                            let config = tls.config(&accepted.client_hello());
+                            accepted.into_connection(config)
+                        }
+                        Err(refused) => Err(refused),
+                    };
+                    match accepted {
+                        Ok(session) => *state = connected(session),
                         Err((error, alert)) => {
                             *state = State::Refused(alert);
                             return Err(tls_error(error));
@@ -198,17 +205,6 @@ impl TlsSession {
             *state = State::Closed;
         }
     }
-}
-
-/// The state after the client's first message, or `None` while that message is incomplete.
-#[inline(never)] // Its 5 KiB of stack would otherwise lie under every later record.
-fn answer_hello(
-    acceptor: &mut Acceptor,
-    tls: &ServerTls,
-) -> Result<Option<State>, (rustls::Error, AcceptedAlert)> {
-    let Some(accepted) = acceptor.accept()? else { return Ok(None) };
-    let config = tls.config(&accepted.client_hello());
-    accepted.into_connection(config).map(|session| Some(connected(session)))
 }
 
 fn connected(session: impl Into<Connection>) -> State {

@@ -12,7 +12,7 @@
 //!
 //! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), the reminder about
 //! the people whom a scheduled message has missed, the orders and renewals of [certificates](super::certificates), the
-//! [retention](super::retention) that moves with a room, the readings of sites, the return of a first site from a backup that is older than its links,
+//! [retention](super::retention) that moves with a room, the readings of sites, a KICK that crosses the closing of its room, the return of a first site from a backup that is older than its links,
 //! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
 
 use self::RulesVersion::{V0_4, V0_5, V0_6};
@@ -24,7 +24,8 @@ use super::{Effect, Now, Overview, ReplicatedStorage};
 use crate::domain::content::Registration;
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
-use crate::domain::content::{AccountContent, FileSynced, Release, Role};
+use crate::domain::content::membership::RoomChange;
+use crate::domain::content::{AccessChange, AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Kind, Message};
 
@@ -82,6 +83,7 @@ impl Overview<'_> {
             Kind::Team => matches!(entry.content.parse(), Ok(TeamChange::Command { .. })),
             Kind::Import => item_of(entry).is_some_and(|item| item.slack_id().is_some()),
             Kind::Read => !self.0.sites.is_empty(),
+            Kind::Room | Kind::Account => !self.0.sites.is_empty() && makes_private(entry),
             Kind::Site => super::sites::needs_rules_0_6(entry),
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
                 entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
@@ -113,6 +115,18 @@ impl Overview<'_> {
             _ => KeyedId::parse(&entry.message_id).is_some(),
         }
     }
+}
+
+/// Whether the ROOM or ACCOUNT `entry` makes an existing room private.
+fn makes_private(entry: &Message) -> bool {
+    if entry.kind() == Kind::Room {
+        let change: RoomChange = entry.content.parse().unwrap_or_default();
+        return change.private == Some(true) && !change.is_new;
+    }
+    matches!(
+        entry.content.parse(),
+        Ok(AccountContent::Access { change: AccessChange::Private, .. })
+    )
 }
 
 impl Now {

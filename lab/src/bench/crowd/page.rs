@@ -30,6 +30,8 @@ const SILENCE_MAX: u64 = 1500 * MS;
 pub(super) const STOPPING: &str = "SERVER_STOPPING";
 const POLL_EVERY: u64 = 30 * SECOND;
 const HIDDEN_SPREAD: u64 = 30 * SECOND;
+const HIDDEN_SPREAD_AFTER_SILENCE: u64 = 23 * SECOND;
+const SILENT: &str = "a silent server";
 const NEVER: u64 = u64::MAX;
 
 /// The state of a page's connection.
@@ -235,7 +237,9 @@ impl Page {
             ledger.note_setback(cause);
         }
         let gives_way = self.is_idle() && self.rests() && cause != STOPPING;
-        let wait = if gives_way { self.rng.u64(..HIDDEN_SPREAD) } else { 0 };
+        let was_patient = self.session.is_told && cause == SILENT;
+        let spread = if was_patient { HIDDEN_SPREAD_AFTER_SILENCE } else { HIDDEN_SPREAD };
+        let wait = if gives_way { self.rng.u64(..spread) } else { 0 };
         self.move_on(now + wait);
     }
 
@@ -255,15 +259,16 @@ impl Page {
 
     pub(super) fn tick(&mut self, now: u64, ledger: &mut Ledger) {
         if matches!(self.stage, Stage::Greeting(since) if now > since + SILENCE_MAX) {
-            self.retry("a silent server", now, ledger);
+            self.retry(SILENT, now, ledger);
         }
         let (is_online, can_wait) = (
             matches!(self.stage, Stage::In | Stage::Asking | Stage::Joining(_)),
             !self.looks() && self.is_idle(),
         );
-        match self.silence.as_mut().filter(|_| is_online).map(|it| it.tick(now, can_wait)) {
+        let is_old = !self.session.is_told;
+        match self.silence.as_mut().filter(|_| is_online).map(|it| it.tick(now, can_wait, is_old)) {
             Some(Verdict::Ask) => self.ask('x', "HEARTBEAT", None, ""),
-            Some(Verdict::Gone) => self.retry("a silent server", now, ledger),
+            Some(Verdict::Gone) => self.retry(SILENT, now, ledger),
             _ => {}
         }
         if self.stage != Stage::In {

@@ -2,4 +2,11 @@
 
 use super::Known;
 
-pub(crate) const KNOWN: &[Known] = &[];
+pub(crate) const KNOWN: &[Known] = &[Known {
+    name: "mention-crosses-a-move",
+    kind: "inbox shows too little",
+    json: include_str!("mention_crosses_a_move.json"),
+    // A site that is cut off invites a person to a private room and mentions the person, whose home moves meanwhile. The new home takes the
+    // message for old history. One of some 500 histories has this, so none avoids it.
+    follows: |_, _| false,
+}];

@@ -125,7 +125,6 @@ impl Compaction {
 
 impl LogEngine {
     /// Loads the snapshot that the log has instead of entries, if there is one.
-    #[inline(never)] // A whole state on the stack would cost each reader thread two more pages.
     pub(crate) fn take_over_snapshot(&mut self, core: &mut Core, step: &Step) {
         let recovers = !std::mem::replace(&mut self.upkeep.compaction.has_begun, true);
         if recovers {
@@ -169,7 +168,6 @@ impl LogEngine {
     }
 
     /// Starts a snapshot if one is due.
-    #[inline(never)] // See `take_over_snapshot`.
     pub(super) fn compact_when_due(&mut self, core: &Core, step: &Step) {
         let compaction = &mut self.upkeep.compaction;
         let is_linked =

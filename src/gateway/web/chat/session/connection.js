@@ -3,6 +3,7 @@
 import { inPlainWords } from "../model/state.js";
 import { after } from "./clock.js";
 import { dial } from "./dial.js";
+import { SILENT } from "./silence.js";
 
 const TICK_MS = 250;
 const HIDDEN_TICK_MS = 1000;
@@ -12,6 +13,8 @@ const BACKOFF_MS_MAX = 2000;
 const SPREAD_MS = 200;
 // Hidden pages that have lost their server move within this time, so that people who are looking get in first.
 const HIDDEN_SPREAD_MS = 30_000;
+// The same after a silence, which a hidden page notices late.
+const HIDDEN_SPREAD_AFTER_SILENCE_MS = 23_000;
 const PAUSE_MS_MAX = 60_000;
 // After a connection that lasted longer, the next wait is short again.
 const LASTED_MS = 5000;
@@ -77,7 +80,7 @@ export class Connection {
     if (sends || events.some(({ type }) => SAVED_AFTER.includes(type))) this.save();
     for (const message of send) this.#socket?.send(JSON.stringify(message));
     if (next) this.#close();
-    if (next?.move) this.#connectLater();
+    if (next?.move) this.#connectLater(next.move === SILENT ? HIDDEN_SPREAD_AFTER_SILENCE_MS : HIDDEN_SPREAD_MS);
     for (const event of events) if (!this.#isOver) this.onEvent(event);
     if (next?.end) this.#finish();
     this.show();
@@ -131,7 +134,7 @@ export class Connection {
     this.do(this.session.receive(message, Date.now()));
   }
 
-  #connectLater() {
+  #connectLater(hiddenSpread = HIDDEN_SPREAD_MS) {
     if (Date.now() - this.#openedAt > LASTED_MS) this.#backoff = BACKOFF_MS_MIN;
     // The pages of a dead server must not all connect at the same time, nor those that a busy one has told to wait.
     const [random, pause] = [Math.random(), Math.min(this.session.pause, PAUSE_MS_MAX)];
@@ -139,7 +142,7 @@ export class Connection {
     this.#backoff = Math.min(this.#backoff * 2, BACKOFF_MS_MAX);
     this.#givesWay = this.#wasOnline && this.#canWait;
     this.#wasOnline = false;
-    this.#cancelAttempt = after(this.#givesWay ? Math.max(wait, random * HIDDEN_SPREAD_MS) : wait,  () => this.#connect());
+    this.#cancelAttempt = after(this.#givesWay ? Math.max(wait, random * hiddenSpread) : wait, () => this.#connect());
   }
 
   #close() {

@@ -14,7 +14,7 @@ import { Detours } from "./detours.js";
 import { Requests, isSentOnce } from "./requests.js";
 import { beginResume, endResume, sharePosition } from "./resumption.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
-import { Silence } from "./silence.js";
+import { SILENT, Silence } from "./silence.js";
 
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
@@ -97,7 +97,7 @@ export class Session {
     const owed = !isHidden || this.#requests.isAsked || this.unsent.isWaiting ? this.unsent.bytes : null;
     const verdict = this.#silence?.tick(now, owed);
     if (verdict === "ask") this.#ask({ type: "HEARTBEAT" }, { kind: "probe" });
-    if (verdict === "gone") this.#move("it does not answer");
+    if (verdict === "gone") this.#move(SILENT);
     if (this.#gone && !this.#gone.told) {
       this.#gone.since ??= now;
       this.#gone.told = now - this.#gone.since >= UNTOLD_MS;

@@ -1,13 +1,17 @@
-// Decides when a silent server counts as gone, with the rules and times of src/client/session/silence.rs.
+// Decides when a silent server counts as gone, with the rules of src/client/session/silence.rs.
 //
-//   heard ── 2 s ──▶ HEARTBEAT, "are you there?" ── 1.5 s ──▶ gone        5 s and 3 s for a hidden page to which nothing is owed
+//   heard ── 2 s ──▶ HEARTBEAT, "are you there?" ── 1.5 s ──▶ gone        12 s and 3 s for a hidden page to which nothing is owed
 
 const QUICK = { askAfter: 2000, answerWithin: 1500 };
-const IDLE = { askAfter: 5000, answerWithin: 3000 };
+// A server asks a silent client after 10 s, so an idle hidden page need not ask too.
+const IDLE = { askAfter: 12_000, answerWithin: 3000 };
 // A later tick means that the page was suspended, or that the browser slows its timers down.
 const TICK_LATE = 2500;
 const LINE_BYTES_PER_SECOND = 64 * 1024;
 const LINE_MS_MAX = 10_000;
+
+/** The reason of a move away from a silent server. */
+export const SILENT = "it does not answer";
 
 export class Silence {
   // Whether the open question was asked at a late tick.
