@@ -77,8 +77,7 @@ export class Session {
     this.connections += 1;
     const { secret, since, connections: connection } = this;
     const [password, new_password] = this.hasAccount ? [] : [this.password, this.chosen];
-    const after = this.#private.position;
-    const content = { secret, since, connection, password, new_password, ...this.factor, after, accepts: ACCEPTS };
+    const content = { secret, since, connection, password, new_password, ...this.factor, after: this.#private.position, accepts: ACCEPTS };
     this.#ask({ type: "CLIENT_JOIN", sender_id: this.name, content }, { kind: "hello" });
     return this.#done();
   }
@@ -292,7 +291,8 @@ export class Session {
     this.name = content?.user ?? this.name;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
-    [this.chatUrl, this.tellsChanges] = [content?.chat_url, content?.tells_changes === true];
+    this.chatUrl = content?.chat_url;
+    this.tellsChanges = content?.tells_changes === true;
     this.#authenticated = content?.authenticated === true;
     if (this.password && !this.#authenticated) {
       // Otherwise the user would believe that the name is protected.
