@@ -12,7 +12,7 @@ use crate::domain::Message;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::error::StartError;
-use crate::input::name::{is_converted, room, user};
+use crate::input::name::{room, user};
 
 /// How long a client waits to learn its first room.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -38,6 +38,7 @@ pub(super) fn account_in(
     typed: &str,
 ) -> Result<Name, StartError> {
     use crate::domain::content::resolve::only;
+    use crate::input::name::is_converted;
     if !is_converted(typed, name) || user(typed).as_ref() != Ok(name) {
         return Ok(name.clone());
     }

@@ -82,6 +82,7 @@ pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Perso
 #[cfg(feature = "replicated-log")]
 pub(crate) use push::Notification;
 pub use push::{Push, Subscription};
+#[cfg(feature = "replicated-log")]
 pub(crate) use revision::FollowedThreads;
 pub use revision::{Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
 pub use room::{

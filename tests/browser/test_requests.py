@@ -40,20 +40,24 @@ class Requests(Case):
         server = team.named(page.log_in("ann", PASSWORD))
 
         def expect(what):
-            # A slow machine makes the page repeat a question.
-            page.until(f"it has sent just {EXPECTED[what]}", lambda: set(page.js("return sent")) == set(EXPECTED[what].split()))
+            # A slow machine makes the page repeat a question. The page also asks for the STATUS whenever it finds that a server has gone or returned.
+            wanted = set(EXPECTED[what].split())
+            try:
+                page.until(f"it has sent just {EXPECTED[what]}", lambda: wanted <= set(page.js("return sent")) <= wanted | {"STATUS"})
+            except AssertionError:
+                self.fail(f"for {what} it has sent {page.js('return sent')}")
             page.js("sent.length = 0")
 
         page.until("it has settled in", lambda: page.js("return /RESUME.*ROOMS/.test(sent) && sent.includes('READ')"))
         server.kill()
         expect("move")
-        self.assertEqual(" ".join(page.js("poll(); return sent")), EXPECTED["poll"])
+        self.assertEqual(" ".join(page.js("sent.length = 0; poll(); return sent")), EXPECTED["poll"])
         page.type("#field", "hello" + ENTER)
         expect("write and read")
         server.start()
         team.wait()
         server = team.named(page.server())
-        self.assertNotIn("STATUS", page.js("hide(true); Math.random = () => 0.1; poll(); return sent"))
+        self.assertNotIn("STATUS", page.js("sent.length = 0; hide(true); Math.random = () => 0.1; poll(); return sent"))
         server.kill()
         expect("hidden move")
         page.js("hide(false)")

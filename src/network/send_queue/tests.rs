@@ -177,9 +177,12 @@ fn a_block_is_held_once_and_let_go_when_it_was_sent() {
 #[test]
 fn an_empty_queue_keeps_a_small_buffer_and_gives_a_large_one_back() {
     let mut queue = SendQueue::default();
+    queue.push(&frame(0, 200), Framing::Lines);
+    queue.advance(200);
+    assert_eq!(queue.capacities().0, 200);
     queue.push(&frame(0, 1000), Framing::Lines);
     queue.advance(1000);
-    assert_eq!(queue.capacities().0, 1000);
+    assert_eq!(queue.capacities().0, 0);
     for number in 0..100 {
         queue.push(&frame(number, 1000), Framing::Lines);
         queue.push_block(&block(&[frame(number, 10)]));

@@ -20,7 +20,7 @@ use parking_lot::MutexGuard;
 
 use super::core::Core;
 use super::replicated_log::LogEngine;
-use super::threads::{Queue, Shell};
+use super::threads::Shell;
 
 #[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
 mod carrier;

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{bounded, unbounded};
 use parking_lot::Mutex;
 
-use super::{Queue, Shell};
+use super::Shell;
 use crate::domain::content::SearchPage;
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, Kind};
@@ -25,6 +25,7 @@ use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::{LogEngine, SearchJob};
+use crate::server::threads::Queue;
 
 mod indexer;
 mod parts;
