@@ -414,11 +414,13 @@ fn ctrl_c_on_a_busy_cluster_ends_every_process_soon_and_loses_no_acknowledged_me
     for server in 0..3 {
         let mut reader = RawClient::join(cluster.address(server), &format!("reader-{server}"));
         let count = reader.join_room("lobby", 1_000_000).history as usize;
-        let found = reader.texts(count);
-        let distinct: BTreeSet<&String> = found.iter().collect();
-        assert_eq!(distinct.len(), count, "each message once");
-        let lost: Vec<_> = acked.iter().filter(|text| !distinct.contains(text)).collect();
-        assert!(lost.is_empty(), "n{} lost {lost:?}", server + 1);
+        let mut found: BTreeSet<String> = reader.texts(count).into_iter().collect();
+        assert_eq!(found.len(), count, "each message once");
+        // The server that stopped last has acknowledged some messages alone. They are shown when a second server has copied them.
+        while let Some(missing) = acked.iter().find(|text| !found.contains(*text)) {
+            println!("n{} has not shown {missing} yet", server + 1);
+            assert!(found.insert(reader.texts(1).remove(0)), "each message once");
+        }
     }
 }
 
