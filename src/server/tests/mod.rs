@@ -5,6 +5,7 @@ mod class_diagram;
 mod clients;
 mod contradictions;
 mod features;
+mod first_message;
 mod founding;
 mod history;
 mod keys;
