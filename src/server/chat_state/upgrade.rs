@@ -84,7 +84,7 @@ impl Overview<'_> {
             Kind::Import => item_of(entry).is_some_and(|item| item.slack_id().is_some()),
             Kind::Read => !self.0.sites.is_empty(),
             Kind::Room | Kind::Account => !self.0.sites.is_empty() && makes_private(entry),
-            Kind::Site => super::sites::needs_rules_0_6(entry),
+            Kind::Site => super::sites::needs_rules_0_6(&self.0.sites, entry),
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
                 entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
             }

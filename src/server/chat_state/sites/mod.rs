@@ -86,6 +86,10 @@ pub(crate) struct Sites {
     intake: Intake,
     /// The sites that the leader does not reach, each with the log time since which that is known.
     unreachable: BTreeMap<String, u64>,
+    /// The sites that were unreachable when this site last caught up. They may have later rules of its private rooms, so they keep their
+    /// copies until this site has compared with them. Only under the rules of version 0.6.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    uncompared: BTreeSet<String>,
     /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`].
     #[serde(default, rename = "is_upgraded", skip_serializing_if = "std::ops::Not::not")]
     has_rules_0_5: bool,
@@ -185,8 +189,9 @@ impl Change {
 }
 
 /// Whether version 0.5 would apply the SITE `entry` in another way.
-pub(super) fn needs_rules_0_6(entry: &Message) -> bool {
+pub(super) fn needs_rules_0_6(sites: &Sites, entry: &Message) -> bool {
     match Change::of(entry) {
+        Some(Change::Turn(Turn::CaughtUp)) => !sites.unreachable.is_empty(),
         Some(Change::Parcel(parcel)) => !parcel.retentions.is_empty(),
         change => matches!(change, Some(Change::Turn(Turn::Rejoin { .. }))),
     }
@@ -312,6 +317,10 @@ impl ReplicatedStorage {
                     .notify(Notice::Like(Message::of(Kind::FileSynced, "").into(), Effect::Noted));
             }
             Change::Reach(site, is_reached) => {
+                let must_compare = is_reached && self.sites.uncompared.contains(&site);
+                if must_compare && self.sites.standing == Standing::Linked {
+                    self.sites.standing = Standing::CatchingUp;
+                }
                 self.sites.unreachable.remove(&site);
                 self.sites.unreachable.extend((!is_reached).then_some((site, self.now.ms)));
                 self.sites.notify(Notice::AskAgain(Kind::Rooms));

@@ -196,7 +196,9 @@ impl Publisher<'_> {
             return Audience { others: former.others.or(Some(last)), ..former };
         }
         let homes = self.rights().members(room_id).iter().flat_map(|it| directory.sites_of(it));
+        let holders = directory.audience(room_id).and_then(Audience::holders).unwrap_or_default();
         let sites = homes
+            .chain(holders.into_iter().filter(|site| self.sites.uncompared.contains(*site)))
             .chain([&directory.own])
             .chain(directory.next_home(&Class::Room.of(room_id)).map(|it| it.0))
             .map(|it| (it.clone(), former.old_for(it).unwrap_or(last)));

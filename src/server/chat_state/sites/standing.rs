@@ -130,6 +130,7 @@ impl Publisher<'_> {
 
     pub(super) fn note_removed_site(&mut self, name: &str) {
         self.sites.unreachable.remove(name);
+        self.sites.uncompared.remove(name);
         self.sites.intake.forget(name);
         if name == self.sites.directory.own {
             self.begin(Standing::Removed);
@@ -236,6 +237,9 @@ impl ReplicatedStorage {
             }
             (Turn::Resume(_) | Turn::Rejoin { .. }, Standing::Linked | Standing::CatchingUp) => {}
             (Turn::CaughtUp, Standing::CatchingUp) => {
+                if self.now.has_rules(V0_6) {
+                    self.sites.uncompared = self.sites.unreachable.keys().cloned().collect();
+                }
                 self.reopen_lost_rooms();
                 self.publisher().begin(Standing::Linked);
             }
