@@ -75,7 +75,7 @@ impl Sites {
     }
 }
 
-pub(super) fn needs_rules_0_6(_: &Message) -> bool {
+pub(super) fn needs_rules_0_6(_: &Sites, _: &Message) -> bool {
     false
 }
 
