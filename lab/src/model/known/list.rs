@@ -19,4 +19,12 @@ pub(crate) const KNOWN: &[Known] = &[
         // them. This is as rare, so no history avoids it.
         follows: |_, _| false,
     },
+    Known {
+        name: "queued-message-is-refused",
+        kind: "history shows too much",
+        json: include_str!("queued_message_is_refused.json"),
+        // A message waits in the outbox, and its sender leaves the private room. The client reconnects and repeats the message, which is now
+        // refused, although the queued one arrives later. Some two of 500 histories have this.
+        follows: |_, _| false,
+    },
 ];
