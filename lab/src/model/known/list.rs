@@ -16,7 +16,7 @@ pub(crate) const KNOWN: &[Known] = &[
         kind: "stored too far",
         json: include_str!("successor_gets_a_conversation.json"),
         // An account is erased, and then its home is removed. The successor copies the account's conversations, although none of its people is in
-        // them. This is as rare, so no history avoids it.
+        // them. One of some 900 histories has this fault, so none avoids it.
         follows: |_, _| false,
     },
     Known {
@@ -24,7 +24,7 @@ pub(crate) const KNOWN: &[Known] = &[
         kind: "history shows too much",
         json: include_str!("queued_message_is_refused.json"),
         // A message waits in the outbox, and its sender leaves the private room. The client reconnects and repeats the message, which is now
-        // refused, although the queued one arrives later. Some two of 500 histories have this.
+        // refused, although the queued one arrives later. Two of some 900 histories have this fault, so none avoids it.
         follows: |_, _| false,
     },
 ];

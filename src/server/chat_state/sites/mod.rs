@@ -86,8 +86,8 @@ pub(crate) struct Sites {
     intake: Intake,
     /// The sites that the leader does not reach, each with the log time since which that is known.
     unreachable: BTreeMap<String, u64>,
-    /// The sites that were unreachable when this site last caught up. They may have later rules of its private rooms, so they keep their
-    /// copies until this site has compared with them. Only under the rules of version 0.6.
+    /// The sites that were unreachable when this site last caught up. Such a site may have the only copy of a private room's latest
+    /// rules, so it stays in the room's audience until this site has caught up with it, too. Only under the rules of version 0.6.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     uncompared: BTreeSet<String>,
     /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`].
