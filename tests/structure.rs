@@ -24,7 +24,7 @@ const LARGE_TYPES: &[(&str, usize)] = &[
     ("server::RaftNode", 161),
 ];
 /// How many functions take all of such a type as an argument. These numbers may only fall, too.
-const WHOLE_ARGUMENTS: &[(&str, usize)] = &[("Core", 413), ("LogEngine", 185)];
+const WHOLE_ARGUMENTS: &[(&str, usize)] = &[("Core", 412), ("LogEngine", 185)];
 /// The most methods of `ReplicatedStorage` besides the released ones, with the functions that take all of it mutably.
 const STATE_METHODS_MAX: usize = 60;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.

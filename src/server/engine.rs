@@ -180,6 +180,11 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         false
     }
 
+    /// Whether the message `message_id` of `session` is stored already, or is queued for another site.
+    fn has_accepted(&self, _session: &str, _message_id: &str) -> bool {
+        false
+    }
+
     /// The first rooms after the name `after` that `reader` may know of, at least `most` of them if there are that many.
     fn room_names(&self, core: &Core, reader: Reader, after: &str, most: usize)
     -> BTreeSet<String>;

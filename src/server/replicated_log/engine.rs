@@ -309,6 +309,11 @@ impl Engine for LogEngine {
             && could_join(&self.storage, core, session, room_id)
     }
 
+    fn has_accepted(&self, session: &str, message_id: &str) -> bool {
+        self.storage.people.contains(session, message_id)
+            || self.storage.sites.is_waiting((session, message_id))
+    }
+
     fn room_names(
         &self,
         core: &Core,

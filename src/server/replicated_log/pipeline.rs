@@ -16,6 +16,7 @@ use super::LogEngine;
 use super::appender::{Appender, AppenderNotes};
 use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing};
+use crate::domain::ids::partners;
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
 use crate::domain::{Entry, Index, Message, NodeId, RequestError};
@@ -82,7 +83,10 @@ impl Committed<'_> {
             let is_next = |it: &&Entry| it.room_id == *room_id && it.rules().in_history;
             let count = 1 + engine.pipeline.unapplied.iter().take_while(is_next).count();
             *frames = Frames::with_capacity(count, ENVELOPE_BYTES);
-            engine.receivers(core, room_id)
+            if partners(room_id).is_none() {
+                core.create_room(room_id);
+            }
+            engine.conns_in(core, room_id)
         });
         (!receivers.is_empty()).then_some(frames)
     }

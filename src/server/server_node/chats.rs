@@ -65,38 +65,52 @@ impl ServerNode {
             self.core.close(conn, "the client left", step);
             return Ok(1);
         }
-        self.check_chat(session, &chats[0], step)?;
-        let chats = self.core.admit_chats(sent)?;
+        let chats = self.check_membership(session, chats)?;
+        check_chat(&chats[0], step)?;
+        let chats = self.core.admit_chats(ChatRequest { chats, ..sent })?;
         let chats = &chats[..chats.iter().position(is_topic).unwrap_or(chats.len())];
         let count = self.engine.publish(&mut self.core, ChatRequest { chats, ..sent })?;
         self.core.charge_chats(ChatRequest { chats: &chats[..count], ..sent });
         Ok(count)
     }
 
-    /// Whether `session` may send messages to the room of `chat` now.
-    fn check_chat(&mut self, session: &str, chat: &Chat, step: &Step) -> Handled {
-        if self.engine.count_replays(session, Some(chat.room_id)) > 0 {
-            return Err(self.core.must_read_room(session, chat.message_id));
+    /// Those of `chats` that `session` may send to their room now: at least the first one, or else the reason.
+    fn check_membership<'a>(
+        &mut self,
+        session: &str,
+        chats: &'a [Chat<'a>],
+    ) -> Handled<&'a [Chat<'a>]> {
+        let Chat { message_id, room_id, .. } = chats[0];
+        if self.engine.count_replays(session, Some(room_id)) > 0 {
+            return Err(self.core.must_read_room(session, message_id));
         }
         // The engine checks private messages.
-        let is_private = partners(chat.room_id).is_some();
-        if !is_private
-            && !self.core.is_member_here(session, chat.room_id)
-            && !self.engine.may_visit(&self.core, session, chat.room_id)
+        if partners(room_id).is_some()
+            || self.core.is_member_here(session, room_id)
+            || self.engine.may_visit(&self.core, session, room_id)
         {
-            check_name(&chat.to_message(), "room name", chat.room_id)?;
-            let (message_id, room_id) = (chat.message_id.into(), chat.room_id.into());
-            return Err(RequestError::NotAMember { message_id, room_id }.into());
+            return Ok(chats);
         }
-        if let Some(reason) = step.log.fault() {
-            let message_id = chat.message_id.into();
-            return Err(RequestError::StorageFull { message_id, reason }.into());
+        // The sender has left the room since its first attempt. An error would say that a delivered message was lost.
+        if self.engine.has_accepted(session, message_id) {
+            return Ok(&chats[..1]);
         }
-        if is_topic(chat) {
-            return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
-        }
-        Ok(())
+        check_name(&chats[0].to_message(), "room name", room_id)?;
+        Err(RequestError::NotAMember { message_id: message_id.into(), room_id: room_id.into() }
+            .into())
     }
+}
+
+/// Refuses `chat` if the server cannot store messages, or if only a server may send its text.
+fn check_chat(chat: &Chat, step: &Step) -> Handled {
+    if let Some(reason) = step.log.fault() {
+        let message_id = chat.message_id.into();
+        return Err(RequestError::StorageFull { message_id, reason }.into());
+    }
+    if is_topic(chat) {
+        return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
+    }
+    Ok(())
 }
 
 /// Whether `chat` has the form in which servers tell of a new topic.

@@ -19,12 +19,4 @@ pub(crate) const KNOWN: &[Known] = &[
         // them. One of some 900 histories has this fault, so none avoids it.
         follows: |_, _| false,
     },
-    Known {
-        name: "queued-message-is-refused",
-        kind: "history shows too much",
-        json: include_str!("queued_message_is_refused.json"),
-        // A message waits in the outbox, and its sender leaves the private room. The client reconnects and repeats the message, which is now
-        // refused, although the queued one arrives later. Two of some 900 histories have this fault, so none avoids it.
-        follows: |_, _| false,
-    },
 ];

@@ -38,14 +38,6 @@ pub(crate) fn replay_of(room_id: &str) -> &str {
 impl LogEngine {
     /// The connections here that are sent what happens in `room_id`: its members, or the two users of that conversation. Those that
     /// are still sent earlier private messages get new ones with them.
-    pub(crate) fn receivers(&self, core: &mut Core, room_id: &str) -> Vec<ConnId> {
-        if partners(room_id).is_none() {
-            core.create_room(room_id);
-        }
-        self.conns_in(core, room_id)
-    }
-
-    /// The same for what is no entry of the room, and so does not create it.
     pub(crate) fn conns_in(&self, core: &Core, room_id: &str) -> Vec<ConnId> {
         let Some((first, last)) = partners(room_id) else { return core.conns_in(room_id) };
         let users = if first == last { vec![first] } else { vec![first, last] };

@@ -176,6 +176,22 @@ fn one_deletes_ones_own_messages_and_members_are_told() {
 }
 
 #[test]
+fn a_stored_message_that_is_repeated_after_leaving_is_acknowledged_and_a_new_one_is_refused() {
+    let mut cluster = open();
+    let (alice, bob) =
+        (cluster.member("n1", "alice", "lobby"), cluster.member("n1", "bob", "lobby"));
+    cluster.chat(&alice, "lobby", "old");
+    cluster.say(&alice, Message::of(Kind::LeaveRoom, "").with_id("leave").in_room("lobby"));
+    cluster.take(&alice);
+    cluster.take(&bob);
+    for id in ["old", "new"] {
+        cluster.chat(&alice, "lobby", id);
+    }
+    assert_eq!(got(&mut cluster, &alice), ["ACK old", "ERROR NOT_A_MEMBER"]);
+    assert_eq!(got(&mut cluster, &bob), [""; 0]);
+}
+
+#[test]
 fn what_cannot_be_deleted_is_refused_by_name_and_the_connection_stays() {
     let mut cluster = open();
     let (alice, bob) =
