@@ -69,9 +69,10 @@ for machine in host1 host2 host3 host4 laptop; do
     wait_until "$machine runs" on "$machine" systemctl is-active ssh
 done
 
-# The commands of the Nth block of a page, by default of docs/operate/certificates.md.
-documented() {
-    awk -v wanted="$1" '/^```sh$/ { on = ++block == wanted; next } /^```$/ { on = 0 } on' "docs/operate/${2:-certificates}.md"
+# The commands of the Nth block below a heading of a page in docs/operate. Fails if there is no such block.
+documented() { # PAGE HEADING [N]
+    awk -v heading="$2" -v wanted="${3:-1}" '/^##+ / { below = substr($0, length($1) + 2) == heading }
+        /^```sh$/ { on = below && ++block == wanted; next } /^```$/ { on = 0 } on; END { exit block < wanted }' "docs/operate/$1.md"
 }
 # Runs its input on the laptop, in FOLDER. Each TOKEN is the next one that was printed. The terms are those of pebble.
 follow() {
@@ -120,7 +121,7 @@ sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
 echo '# A new line.' >>"$temp/next/etc/roundtable/server.env"
 dpkg-deb -Znone --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
-awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/operate/install.md |
+awk '/^## Without root/ { exit } /^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/operate/install.md |
     sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' | follow /root
 use_port 443
 
@@ -161,9 +162,9 @@ END
 
 say "the key changes, and the next backup is restored"
 has_backup() { operate status --format json | grep '"backup":{"last_ms":[0-9]'; }
-documented 5 cluster | follow /root/roundtable-admin
+documented cluster 'Change the key' | follow /root/roundtable-admin
 wait_until "a backup has the new key" has_backup
-{ documented 3 backups && documented 4 backups; } | follow /root
+{ documented backups Restore 1 && documented backups Restore 2; } | follow /root
 operate backups take-over "$(on laptop grep -m 1 -oP 'take-over \K\w+' /root/init)"
 wait_until "all is well" operate explain --check
 on host3 roundtable export /var/lib/roundtable alice --key-file /etc/roundtable/cluster.key | grep -c 'after the failure'
@@ -172,6 +173,7 @@ operate audit
 say "host2 hangs: systemd starts it again"
 on host2 bash -euo pipefail <<'END'
 test "$(dpkg-query --show --showformat '${Version}' roundtable | grep -c next)" = 1
+test "$(systemctl show --property TasksMax roundtable)" = TasksMax=infinity
 test "$(systemctl show --property StatusText roundtable)" = 'StatusText=accepts clients'
 systemctl set-environment ONCE=--repair
 systemctl restart roundtable
@@ -190,19 +192,19 @@ on host2 journalctl --unit roundtable --priority warning --no-pager | sed 's/^/ 
 say "host4 replaces host3"
 on host3 systemctl stop roundtable
 on laptop sh -c 'scp /tmp/roundtable.deb host4:/tmp/ && ssh host4 apt-get install --yes /tmp/roundtable.deb' >/dev/null
-{ documented 3 cluster && documented 1; } | follow /root
+{ documented cluster 'Replace a dead machine' && documented certificates 'A public name'; } | follow /root
 wait_until "all is well" operate explain --check
 
 say "a private network"
 for host in host1 host2 host3 host4; do
     on $host sh -c 'systemctl stop roundtable && rm -rf /var/lib/roundtable /var/backups/roundtable /etc/roundtable/local.env /etc/roundtable/cluster.key'
 done
-documented 3 | follow /root
+documented certificates 'A private network' | follow /root
 on laptop scp -p host1:/etc/roundtable/cluster.key /root/roundtable-admin
 use_port 7001
 on laptop bash -euxo pipefail <<END
 $operator
-$(documented 4) | tee /root/links
+$(documented certificates 'A private network' 2) | tee /root/links
 curl --silent --fail --output /root/authority.crt http://host1:7001/certificate/authority.crt
 test "\$(grep -c "\$(openssl x509 -in /root/authority.crt -noout -fingerprint -sha256 | cut -d = -f 2)" /root/links)" = 3
 for host in host1 host2 host3; do curl --silent --fail --cacert /root/authority.crt https://\$host:7001/health; done
@@ -237,12 +239,12 @@ test "$process" = "$(on host1 systemctl show --property MainPID roundtable)"
 
 say "the running chat begins to order its own"
 use_port 443
-documented 2 | follow /root
+documented certificates 'In a chat that runs already' | follow /root
 on laptop curl --silent --fail --output /dev/null https://chat.test/
 use_port 7001
 
 say "a new cluster, by hand"
 for host in host1 host2 host3; do on $host sh -c 'systemctl stop roundtable && rm -r /var/lib/roundtable'; done
-documented 2 cluster | follow /root/roundtable-admin
+documented cluster 'Start the servers by hand' 2 | follow /root/roundtable-admin
 wait_until "all is well" operate explain --check
 say "passed"
