@@ -28,7 +28,11 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             ..history.summary(room_id).unwrap_or_default().statistics(room_id)
         }
     };
-    let entered = entered.iter().filter(|room_id| engine.storage.may_read(session, room_id));
+    // The rooms are sorted, so the cost does not grow with their number. One more than a page shows that there is a next page.
+    let entered = entered[entered.partition_point(|room_id| *room_id <= after)..]
+        .iter()
+        .filter(|room_id| engine.storage.may_read(session, room_id))
+        .take(ROOMS_TOLD + 1);
     let (since, conversations) = engine.storage.rights().readable_conversations(session, 0);
     let is_kept =
         |room_id: &&String| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
