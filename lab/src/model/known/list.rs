@@ -19,4 +19,12 @@ pub(crate) const KNOWN: &[Known] = &[
         // them. One of some 900 histories has this fault, so none avoids it.
         follows: |_, _| false,
     },
+    Known {
+        name: "deleted-message-comes-again",
+        kind: "live shows too much",
+        json: include_str!("deleted_message_comes_again.json"),
+        // A client moves to a server that is behind. That server sends a private message again, which the client has already seen deleted. The
+        // deletion follows. One of some 600 histories has this fault, so none avoids it.
+        follows: |_, _| false,
+    },
 ];
