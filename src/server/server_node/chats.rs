@@ -74,7 +74,7 @@ impl ServerNode {
         Ok(count)
     }
 
-    /// Those of `chats` that `session` may send to their room now: at least the first one, or else the reason.
+    /// Returns the leading part of `chats` that `session` may send to their room now. Fails if the first one is refused.
     fn check_membership<'a>(
         &mut self,
         session: &str,

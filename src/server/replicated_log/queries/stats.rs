@@ -28,7 +28,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             ..history.summary(room_id).unwrap_or_default().statistics(room_id)
         }
     };
-    // The rooms are sorted, so the cost does not grow with their number. One more than a page shows that there is a next page.
+    // The rooms are sorted, so only one page of them is read. One extra room shows whether there is a next page.
     let entered = entered[entered.partition_point(|room_id| *room_id <= after)..]
         .iter()
         .filter(|room_id| engine.storage.may_read(session, room_id))
