@@ -190,8 +190,10 @@ class Moves(Offices):
                 server.start()
                 site.wait()
             if site is oslo:
-                with self.assertRaisesRegex(AssertionError, "needs version 0.5"):
+                with self.assertRaisesRegex(AssertionError, "lyon reports no settings, as before version 0.5"):
                     oslo.operate("site", "remove", "lyon")
+                with self.assertRaisesRegex(AssertionError, "hand-over needs version 0.5"):
+                    oslo.operate("site", "remove", "lyon", "--yes")
         remove = ["site", "remove", "lyon", "--connect", oslo.servers[0].address, *oslo.key]
         until("the new rules apply", lambda: oslo.run(*remove, check=False).returncode == 0)
         self.check(writers, oslo.servers[0])

@@ -41,6 +41,9 @@ impl Neighbour {
         let answered = answers.filter_map(|answer| Some((answer.address, answer.status.ok()?)));
         let (addresses, statuses): (Vec<_>, Vec<_>) =
             answered.filter(|(_, status)| status.cluster_id == Some(cluster)).unzip();
+        if statuses.is_empty() {
+            return Err(StartError::Other(format!("no server of {name} answers this machine")));
+        }
         // One server with a place is enough for backups.
         let reports = statuses.iter().filter_map(|status| status.operation.settings.as_ref());
         let settings =
@@ -54,7 +57,7 @@ impl Neighbour {
             name: name.into(),
             cluster,
             settings: settings.cloned().ok_or_else(|| {
-                StartError::Other(format!("no server of {name} answers this machine"))
+                StartError::Other(format!("{name} reports no settings, as before version 0.5"))
             })?,
             spare_voters: voters.unwrap_or(1).saturating_sub(1) as u64 / 2,
             is_current: statuses.iter().all(|status| {
