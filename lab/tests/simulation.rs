@@ -246,6 +246,7 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
         (1276, 5, Some(vec![0, 1, 3]), "the same"),
         (640, 5, None, "an edit was refused, since its server did not know a member's version yet"),
         (16, 1, Some(vec![0, 2]), "a client returned, and its earlier connection took its place"),
+        (1_233_833, 5, Some(vec![0]), "a server kept a connection that its new snapshot had ended"),
     ];
     for (seed, nodes, keep, _) in of_raft {
         let (design, nodes, keep) = (Design::Raft, Some(*nodes), keep.clone());

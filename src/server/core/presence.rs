@@ -136,8 +136,7 @@ impl Presence {
     /// Records that `session` of `user` is now connected to `node`. It stays in its rooms. False if a later connection of it is known.
     pub fn join(&mut self, session: &str, user: &str, node: &NodeId, epoch: u64) -> bool {
         if let Some(info) = self.sessions.get_mut(session) {
-            // If two servers use the same epoch, the lower id wins on every server.
-            if epoch < info.epoch || (epoch == info.epoch && *node > info.node) {
+            if info.is_later_than(node, epoch) {
                 return false;
             }
             info.node = node.clone();

@@ -316,8 +316,12 @@ pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
 /// Follows the state of presence in a snapshot that was loaded.
 pub(crate) fn follow_presence(storage: &mut ReplicatedStorage, core: &mut Core, step: &Step) {
     let online = mem::take(&mut storage.online);
-    let gone = core.presence.all().map(|(session, _)| session);
-    let gone: Vec<String> = gone.filter(|it| !online.contains_key(*it)).cloned().collect();
+    // A session with an earlier connection in the snapshot has ended, too: a delayed login has started it again.
+    let gone = core.presence.all().filter(|(session, info)| {
+        let saved = online.get(*session);
+        saved.is_none_or(|saved| info.is_later_than(&saved.server.node_id(), saved.presence.epoch))
+    });
+    let gone: Vec<String> = gone.map(|(session, _)| session.clone()).collect();
     for session in gone {
         end_session(core, &session, step);
     }
