@@ -190,7 +190,7 @@ class Moves(Offices):
                 server.start()
                 site.wait()
             if site is oslo:
-                with self.assertRaisesRegex(AssertionError, "lyon reports no settings, as before version 0.5"):
+                with self.assertRaisesRegex(AssertionError, "lyon does not report its settings"):
                     oslo.operate("site", "remove", "lyon")
                 with self.assertRaisesRegex(AssertionError, "hand-over needs version 0.5"):
                     oslo.operate("site", "remove", "lyon", "--yes")

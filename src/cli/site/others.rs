@@ -57,7 +57,9 @@ impl Neighbour {
             name: name.into(),
             cluster,
             settings: settings.cloned().ok_or_else(|| {
-                StartError::Other(format!("{name} reports no settings, as before version 0.5"))
+                StartError::Other(format!(
+                    "{name} does not report its settings (that needs version 0.5 or later)"
+                ))
             })?,
             spare_voters: voters.unwrap_or(1).saturating_sub(1) as u64 / 2,
             is_current: statuses.iter().all(|status| {

@@ -316,7 +316,8 @@ pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
 /// Follows the state of presence in a snapshot that was loaded.
 pub(crate) fn follow_presence(storage: &mut ReplicatedStorage, core: &mut Core, step: &Step) {
     let online = mem::take(&mut storage.online);
-    // A session with an earlier connection in the snapshot has ended, too: a delayed login has started it again.
+    // If the snapshot has an earlier connection than this server, the session has ended, and a delayed login has started it again.
+    // The known connection must end first, because `joined` refuses an earlier one.
     let gone = core.presence.all().filter(|(session, info)| {
         let saved = online.get(*session);
         saved.is_none_or(|saved| info.is_later_than(&saved.server.node_id(), saved.presence.epoch))
