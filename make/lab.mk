@@ -20,7 +20,7 @@ demo: ### show a failover while two clients chat; DESIGN=raft is another design
 classroom: ## run a cluster for a lesson: a live diagram with buttons that break servers; NODES=5 is larger
 	@cargo run --quiet --locked --package roundtable-lab -- classroom --design '$(DESIGN)' --nodes $(if $(filter file,$(origin NODES)),3,$(NODES))
 
-elections: ## race three elections, and renew their table and picture in docs/learn
+elections: ## race three elections, and renew their table and picture in docs/internals
 	$(LABORATORY) --example elections write
 
 compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg

@@ -56,7 +56,7 @@
 //! | page | topic |
 //! |---|---|
 //! | `docs/learn/README.md` | a course: how a class diagram becomes Rust, with plain OS threads and blocking sockets |
-//! | `docs/learn/class-diagram.md` | each class, field and method of the diagram, with its place in this crate |
+//! | `docs/internals/class-diagram.md` | each class, field and method of the diagram, with its place in this crate |
 //! | `docs/reference/protocol.md` | the protocol, for clients in other languages |
 //! | `docs/operate/install.md` | how to run servers for a team |
 //!

@@ -1,5 +1,5 @@
 //! Checks that every class, field, method and relation of the class diagram exists under its name. A missing one breaks the compilation, or
-//! is missing from the tables in `docs/learn/class-diagram.md`. Private items are in `src/server/tests/class_diagram.rs`.
+//! is missing from the tables in `docs/internals/class-diagram.md`. Private items are in `src/server/tests/class_diagram.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -29,7 +29,7 @@ use roundtable::server::{
     ServerNode, ServerState, Step,
 };
 
-const PAGE: &str = include_str!("../docs/learn/class-diagram.md");
+const PAGE: &str = include_str!("../docs/internals/class-diagram.md");
 
 /// The source of the diagram, in the language of Mermaid.
 fn diagram() -> &'static str {

@@ -243,7 +243,7 @@ fn each_design_can_be_read_in_an_evening() {
 
 /// Checks that the files in the reading list of the design `name` have at most `lines_max` lines.
 fn check_reading_list(name: &str, lines_max: usize) {
-    let page = fs::read_to_string(root().join(format!("docs/learn/{name}.md"))).unwrap();
+    let page = fs::read_to_string(root().join(format!("docs/internals/{name}.md"))).unwrap();
     let (_, list) = page.split_once("\n## Reading list\n").unwrap();
     let rows = list.split("\n## ").next().unwrap().lines().filter(|line| line.starts_with("| ["));
     let paths = rows.map(|row| row.split_once("](../../").unwrap().1.split_once(')').unwrap().0);

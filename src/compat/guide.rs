@@ -1,42 +1,42 @@
 //! The manual is plain Markdown in the folder `docs/` of the source tree. Each module here names the page for its topic.
 
-/// See `docs/learn/class-diagram.md`.
+/// See `docs/internals/class-diagram.md`.
 pub mod classes {}
 
-/// See `docs/learn/architecture.md`.
+/// See `docs/internals/architecture.md`.
 pub mod values {}
 
-/// See `docs/learn/architecture.md`.
+/// See `docs/internals/architecture.md`.
 pub mod algorithms {}
 
-/// See `docs/learn/architecture.md`.
+/// See `docs/internals/architecture.md`.
 pub mod nodes {}
 
-/// See `docs/learn/threads.md`.
+/// See `docs/internals/threads.md`.
 pub mod threads {}
 
-/// See `docs/learn/ring.md`.
+/// See `docs/internals/ring.md`.
 pub mod ring {}
 
-/// See `docs/learn/sequencer.md`.
+/// See `docs/internals/sequencer.md`.
 pub mod sequencer {}
 
-/// See `docs/learn/raft.md`.
+/// See `docs/internals/raft.md`.
 pub mod raft {}
 
-/// See `docs/learn/elections.md`.
+/// See `docs/internals/elections.md`.
 pub mod elections {}
 
 /// See `docs/reference/performance.md`.
 pub mod growth {}
 
-/// See `docs/learn/failures.md`.
+/// See `docs/internals/failures.md`.
 pub mod scenarios {}
 
-/// See `docs/learn/traces.md`.
+/// See `docs/internals/traces.md`.
 pub mod trace {}
 
-/// See `docs/learn/exercises.md`.
+/// See `docs/internals/exercises.md`.
 pub mod exercises {}
 
 /// See `docs/operate/install.md`.

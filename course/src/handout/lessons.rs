@@ -31,7 +31,7 @@ pub(super) const LESSONS: &[(&str, Option<&str>)] = &[
 ];
 
 pub(super) const PICTURES: &[&str] =
-    &["docs/learn/class-diagram.svg", "docs/learn/gossip.svg", "docs/learn/replay.png"];
+    &["textbook/class-diagram.svg", "docs/learn/gossip.svg", "docs/learn/replay.png"];
 
 /// A link to a story's script in this folder becomes a link that plays the story.
 const STORIES: &str = "../../course/playground/stories/";

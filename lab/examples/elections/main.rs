@@ -151,8 +151,8 @@ delays    Hirschberg and Sinclair                       Bully            Raft
 mod tests {
     use super::*;
 
-    const TABLE: &str = include_str!("../../../docs/learn/elections.txt");
-    const PICTURE: &str = include_str!("../../../docs/learn/elections.svg");
+    const TABLE: &str = include_str!("../../../docs/internals/elections.txt");
+    const PICTURE: &str = include_str!("../../../docs/internals/elections.svg");
 
     /// The lines of the guide's table for `n` servers, without spaces that only align.
     fn lines_of(table: &str, n: usize) -> Vec<Vec<String>> {

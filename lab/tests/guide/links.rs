@@ -61,7 +61,7 @@ fn no_link_is_dead() {
 
 #[test]
 fn dead_links_of_each_kind_are_found() {
-    let count = |text| faults(&Page::new("docs/learn/ring.md", text)).len();
+    let count = |text| faults(&Page::new("docs/internals/ring.md", text)).len();
     for alive in [
         "[a](../use/irc.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
         "[`Room::host`](../../src/domain/room.rs) [`room`](../../src/domain/room.rs)",

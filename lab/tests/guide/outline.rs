@@ -5,9 +5,10 @@ use crate::page::{Page, assert_none, manual, read};
 
 /// The most words of a page that is read from top to bottom. A longer one has two topics.
 const PAGE_WORDS_MAX: usize = 2_000;
-/// The course and the reference pages, which have no limit.
-const UNLIMITED: [&str; 7] = [
+/// The course, the internals and the reference pages, which have no limit.
+const UNLIMITED: [&str; 8] = [
     "course",
+    "docs/internals",
     "docs/learn",
     "docs/reference/http-api.md",
     "docs/reference/protocol.md",
@@ -44,7 +45,7 @@ fn each_page_has_one_title_and_is_no_fragment() {
 
 #[test]
 fn ten_exercises_have_a_command_and_a_question_each() {
-    let page = read("docs/learn/exercises.md");
+    let page = read("docs/internals/exercises.md");
     let exercises: Vec<&str> = page.split("\n## ").skip(1).collect();
     assert_eq!(exercises.len(), 10);
     for (number, exercise) in (1..).zip(exercises) {
@@ -58,7 +59,7 @@ fn ten_exercises_have_a_command_and_a_question_each() {
 fn each_design_has_the_same_outline() {
     let outline = ["Idea", "One message", "Promise", "Price", "What breaks it", "What is left out"];
     for design in ["ring", "sequencer", "raft"] {
-        let page = read(format!("docs/learn/{design}.md"));
+        let page = read(format!("docs/internals/{design}.md"));
         let headings = page.lines().filter_map(|line| line.strip_prefix("## "));
         let common: Vec<&str> = headings.filter(|heading| outline.contains(heading)).collect();
         assert_eq!(common, outline, "{design}");

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::page::{files, read};
 
-const PICTURE: &str = "docs/learn/class-diagram.svg";
+const PICTURE: &str = "textbook/class-diagram.svg";
 
 fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     let (_, rest) = text.split_once(start).unwrap_or_else(|| panic!("{start} is missing"));
@@ -22,7 +22,7 @@ fn as_drawn(member: &str) -> String {
 
 #[test]
 fn the_picture_has_each_class_member_and_relation() {
-    let (picture, page) = (read(PICTURE), read("docs/learn/class-diagram.md"));
+    let (picture, page) = (read(PICTURE), read("docs/internals/class-diagram.md"));
     let diagram = between(&page, "```mermaid", "```");
     let classes: Vec<&str> = diagram.split(" class ").skip(1).collect();
     assert_eq!(classes.len(), 14);

@@ -15,7 +15,7 @@ const OTHER_TYPES: [(&str, &str); 5] = [
 ];
 
 fn diagram() -> String {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/learn/class-diagram.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/internals/class-diagram.md");
     let page = fs::read_to_string(page).unwrap().replace('\r', "");
     page.split("```mermaid").nth(1).unwrap().split("```").next().unwrap().to_string()
 }
