@@ -42,7 +42,7 @@ fn main() {
     let table = table(&rows);
     print!("{table}");
     if word == "write" {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/learn");
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/internals");
         let picture = plot::svg(&rows).expect("a plot of numbers");
         for (name, text) in [("elections.txt", &table), ("elections.svg", &picture)] {
             let path = format!("{folder}/{name}");
