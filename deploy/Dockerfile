@@ -14,7 +14,6 @@ WORKDIR /build
 COPY Cargo.toml Cargo.lock ./
 COPY src ./src
 # Named in Cargo.toml, so they have to be there.
-COPY benches ./benches
 COPY examples ./examples
 COPY course ./course
 COPY lab ./lab

@@ -64,7 +64,7 @@ fn without_tests(path: &Path) -> String {
 #[test]
 fn no_file_is_too_long_to_be_read() {
     for folder in
-        "src lab textbook course tests testkit examples benches fuzz/fuzz_targets".split(' ')
+        "src lab textbook course tests testkit examples fuzz/fuzz_targets".split(' ')
     {
         for path in files(&root().join(folder)) {
             let text = fs::read_to_string(&path).unwrap();

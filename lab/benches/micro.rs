@@ -1,6 +1,6 @@
 //! Small pieces that every message passes: the codec, the vector clock, the log, the state that the one order drives.
 //!
-//! `cargo bench` runs them all, `cargo bench -- clock` those with that name. What a whole server does is measured by
+//! `cargo bench -p roundtable-lab` runs them all, and with `-- clock` those with that name. What a whole server does is measured by
 //! `roundtable-lab bench`.
 
 #![allow(missing_docs, reason = "made by criterion's macros")]
