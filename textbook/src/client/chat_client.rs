@@ -119,8 +119,17 @@ impl ChatClient {
     /// Ends the present connection, and joins the room at its host. Returns the id of that server.
     ///
     /// It tries many times, because the servers need a moment to replace a dead host.
-    #[expect(clippy::disallowed_methods, reason = "the client has nothing else to do meanwhile")]
     pub fn join_room(&mut self, room_id: &str) -> Result<String> {
+        self.join_room_unless(room_id, || false)
+    }
+
+    /// Like `join_room`, but a failed attempt is the last one if `gives_up` returns true.
+    #[expect(clippy::disallowed_methods, reason = "the client has nothing else to do meanwhile")]
+    pub(super) fn join_room_unless(
+        &mut self,
+        room_id: &str,
+        gives_up: impl Fn() -> bool,
+    ) -> Result<String> {
         names::check_name(room_id)?;
         if room_id != self.room_id {
             self.room_id = room_id.to_string();
@@ -129,7 +138,9 @@ impl ChatClient {
         let mut attempts = 1;
         loop {
             match self.try_to_join().inspect_err(|_| self.disconnect()) {
-                Err(Error::Io(_)) if attempts < ATTEMPTS_MAX => thread::sleep(RETRY_INTERVAL),
+                Err(Error::Io(_)) if attempts < ATTEMPTS_MAX && !gives_up() => {
+                    thread::sleep(RETRY_INTERVAL);
+                }
                 result => return result,
             }
             attempts += 1;

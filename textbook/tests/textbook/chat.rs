@@ -6,7 +6,7 @@ use std::net::{TcpStream, UdpSocket};
 use textbook::domain::{Message, MessageType};
 use textbook::network::{TCPConnection, UDPHandler};
 
-use crate::cluster::{Cluster, Process};
+use crate::cluster::{Cluster, PATIENCE, Process};
 use crate::proxy::Link;
 
 #[test]
@@ -109,6 +109,44 @@ fn bad_input_gets_an_error_and_the_chat_goes_on() {
         Process::start(&format!("server n2 --port {port} --discovery-port {discovery_port}"));
     second.sees("cannot listen on");
     assert!(!second.finish());
+}
+
+/// A client that searches in vain ends with an error, so success shows that `/quit` ended the search.
+#[test]
+fn quit_ends_the_search_for_a_server() {
+    let mut cluster = Cluster::start(&["n1"]);
+    let mut alice = cluster.client("alice", None);
+    cluster.kill("n1");
+    alice.sees("looking for another");
+    alice.say("Anybody there?");
+    alice.say("/quit");
+    let mut bob =
+        Process::start(&format!("client bob --discovery-port {}", cluster.discovery_port));
+    bob.say("/quit");
+    assert!(bob.finish());
+    assert!(alice.ends_by_itself());
+}
+
+#[test]
+fn a_script_that_ends_with_quit_waits_for_a_server() {
+    let mut cluster = Cluster::start(&["n1"]);
+    cluster.kill("n1");
+    let port = cluster.discovery_port;
+    let mut script = Process::start(&format!("client alice --discovery-port {port}"));
+    script.say("Lunch?\n/quit");
+    script.close_input();
+    // The second request shows that the client has gone on after a failed attempt.
+    let mut bytes = [0; 1000];
+    let socket = &cluster.spare_ports[0];
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let datagrams = std::iter::repeat_with(|| {
+        let length = socket.recv(&mut bytes).unwrap();
+        String::from_utf8_lossy(&bytes[..length]).into_owned()
+    });
+    datagrams.filter(|datagram| datagram.contains("alice")).nth(1);
+    cluster.start_server("n1");
+    script.sees("alice: Lunch?");
+    assert!(script.finish());
 }
 
 #[test]

@@ -15,7 +15,7 @@ use textbook::network::UDPHandler;
 use crate::proxy::Links;
 
 /// Only a failing test waits this long.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A running program. Dropping it kills it.
 pub(crate) struct Process {
@@ -63,6 +63,16 @@ impl Process {
     pub(crate) fn chat_until(&mut self, last: &str) -> Vec<String> {
         self.sees(last);
         self.lines.iter().filter(|line| !line.starts_with('*')).cloned().collect()
+    }
+
+    pub(crate) fn close_input(&mut self) {
+        self.child.stdin = None;
+    }
+
+    /// Waits with an open input until the process ends, and returns whether it had no error.
+    pub(crate) fn ends_by_itself(&mut self) -> bool {
+        let _input = self.child.stdin.take();
+        self.finish()
     }
 
     /// Closes the input, and returns whether the process then ends without an error.
