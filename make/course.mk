@@ -19,7 +19,7 @@ COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test textbooks-test labs-check textbook-raft-sim handout-check
-.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test
+.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test textbook-copy-test
 
 ##@ For students
 
@@ -84,6 +84,9 @@ playground-test: playground ## play each story in Chromium, check its captions, 
 
 textbooks-test: ## run the tests of all four small programs, and of the labs' grader
 	cargo test --locked --package 'textbook*'
+
+textbook-copy-test: ## copy textbook/ out of the repository, and run its tests and its three nodes there
+	$(PYTHON) unittest --verbose course/tests/textbook_copy.py
 
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
 	@$(COURSE) check $(call quote,$(LAB))

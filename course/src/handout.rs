@@ -127,12 +127,12 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
         files.insert(file, code);
     }
     let manifest = PathBuf::from("textbook/Cargo.toml");
-    let package = only_tables(&read(&manifest)?, &["[package]", "[dependencies]", "[lints]"]);
-    files.insert(manifest, package);
+    let package = only_tables(&read(&manifest)?, &["[package]", "[dependencies]"]);
+    files.insert(manifest, package + "[lints]\nworkspace = true\n");
     files.insert("textbook/src/lib.rs".into(), LIBRARY.into());
     files.insert(".gitignore".into(), "/target\n/data\n__pycache__\n".into());
 
-    for lab in labs.iter().filter(|lab| lab.files.iter().all(|file| file.starts_with("textbook"))) {
+    for lab in labs.iter().filter(|lab| lab.is_in_textbook()) {
         files.extend(lab.empty(root)?);
         let path = |file| Path::new("course/labs").join(&lab.name).join(file);
         files.insert(path("README.md"), read(&path("README.md"))?);

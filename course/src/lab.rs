@@ -96,6 +96,11 @@ impl Lab {
         Ok(labs)
     }
 
+    /// Whether the lab needs only the small programs, and not the server.
+    pub(crate) fn is_in_textbook(&self) -> bool {
+        self.files.iter().all(|file| file.starts_with("textbook"))
+    }
+
     /// The number of the rule that a verdict is about. The longest phrase decides, as the most exact one.
     pub(crate) fn rule_of(&self, verdict: &Verdict) -> Option<usize> {
         let texts = [&verdict.property, &verdict.message].into_iter().flatten();

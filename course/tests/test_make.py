@@ -55,7 +55,7 @@ class ThreeNodes(unittest.TestCase):
         """Runs the script of `make textbook`. With port 0, a node takes any free port."""
         self.screen = Path(self.enterContext(tempfile.TemporaryDirectory()), "screen")
         program = next(HANDOUT.glob("bin/*/textbook"))
-        command = ["sh", "scripts/cluster.sh", "--textbook", program, *ports, "--", "--discovery-port", str(min(free_port(), 65000))]
+        command = ["sh", "textbook/cluster.sh", program, *ports, "--discovery-port", str(min(free_port(), 65000))]
         with self.screen.open("w") as screen:
             script = subprocess.Popen(command, cwd=ROOT, env={**os.environ, "RUST_LOG": "info"}, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen)
         self.addCleanup(script.wait)

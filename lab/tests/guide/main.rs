@@ -9,3 +9,4 @@ mod page;
 mod picture;
 mod quotations;
 mod settings;
+mod textbook;

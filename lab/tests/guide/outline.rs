@@ -6,8 +6,9 @@ use crate::page::{Page, assert_none, manual, read};
 /// The most words of a page that is read from top to bottom. A longer one has two topics.
 const PAGE_WORDS_MAX: usize = 2_000;
 /// The course, the internals and the reference pages, which have no limit.
-const UNLIMITED: [&str; 8] = [
+const UNLIMITED: [&str; 9] = [
     "course",
+    "textbook",
     "docs/internals",
     "docs/learn",
     "docs/reference/http-api.md",

@@ -25,8 +25,14 @@ pub(crate) fn files(folder: impl AsRef<Path>) -> Vec<PathBuf> {
 
 /// The pages in `docs/`, and those that lead there.
 pub(crate) fn manual() -> Vec<Page> {
-    let others =
-        ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md"];
+    let others = [
+        "README.md",
+        "CHANGELOG.md",
+        "CONTRIBUTING.md",
+        "SECURITY.md",
+        "deploy/README.md",
+        "textbook/README.md",
+    ];
     let others = others.map(PathBuf::from);
     let paths = files("docs").into_iter().chain(others).filter(|path| is_markdown(path));
     paths.map(|path| Page::new(&path, &read(&path))).collect()

@@ -14,9 +14,10 @@ const OTHER_TYPES: [(&str, &str); 5] = [
     ("Node", "RingPosition"),
 ];
 
+const README: &str = include_str!("../../README.md");
+
 fn diagram() -> String {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/internals/class-diagram.md");
-    let page = fs::read_to_string(page).unwrap().replace('\r', "");
+    let page = README.replace('\r', "");
     page.split("```mermaid").nth(1).unwrap().split("```").next().unwrap().to_string()
 }
 
@@ -168,6 +169,23 @@ fn each_class_has_a_file_with_all_its_members() {
                 check_field(&class, &member);
             }
         }
+    }
+}
+
+#[test]
+fn the_readme_shows_the_rust_of_each_member() {
+    let without_layout = |code: &str| code.replace([' ', '\n', ','], "");
+    for (class, members) in classes() {
+        let (_, table) = README.split_once(&format!("| **{class}** |")).expect(&class);
+        let mut rows = table.lines().skip(1).take_while(|row| row.starts_with("| `"));
+        for member in members.iter().filter(|member| *member != "<<enumeration>>") {
+            let cells: Vec<_> = rows.next().expect(member).split('`').collect();
+            let (drawn, rust) = (cells[1].trim_end_matches("()"), cells[3]);
+            assert!(member.contains(drawn), "the table of {class} lacks {member}");
+            let is_there = without_layout(&source(&class)).contains(&without_layout(rust));
+            assert!(is_there, "{class} lacks {rust}");
+        }
+        assert_eq!(rows.next(), None, "the diagram's {class} has no such member");
     }
 }
 

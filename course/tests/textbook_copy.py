@@ -1,0 +1,66 @@
+"""A copy of textbook/ outside the repository is a complete project. `make textbook-copy-test` runs this."""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.harness.servers import free_port, until
+
+ROOT = Path(__file__).resolve().parents[2]
+# The build folder outlasts the copy, so that a second run compiles no dependency.
+TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "textbook-copy"
+ENV = {**os.environ, "CARGO_TARGET_DIR": str(TARGET), "CARGO_PROFILE_DEV_DEBUG": "false", "MAKEFLAGS": "", "RUST_LOG": "info"}
+
+
+class Copy(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        # The files get new times, so that cargo does not reuse programs that contain the path of an earlier copy.
+        cls.copy = shutil.copytree(ROOT / "textbook", cls.folder / "chat", ignore=shutil.ignore_patterns("target"), copy_function=shutil.copy)
+        # These only pin versions, so that a new release of Rust or of a package cannot fail the test.
+        for file in ("Cargo.lock", "rust-toolchain.toml"):
+            shutil.copy(ROOT / file, cls.copy)
+        subprocess.run(["cargo", "build", "--quiet"], cwd=cls.copy, env=ENV, check=True)
+
+    def setUp(self):
+        # With port 0, a node takes any free port.
+        self.variables = ["PORT1=0", "PORT2=0", "PORT3=0", f"OPTIONS=--discovery-port {min(free_port(), 65000)}"]
+        self.screen = self.folder / self.id()
+
+    def start(self, target):
+        with self.screen.open("a") as screen:
+            make = subprocess.Popen(["make", target, *self.variables], cwd=self.copy, env=ENV, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen)
+        self.addCleanup(make.wait)
+        self.addCleanup(make.terminate)
+
+    def sees(self, pattern, count=1):
+        until(f"the nodes print {pattern}", lambda: len(re.findall(pattern, self.screen.read_text())) >= count)
+        return re.findall(pattern, self.screen.read_text())[0]
+
+    def make(self, *words, typed=""):
+        return subprocess.check_output(["make", *words], cwd=self.copy, env=ENV, input=typed, text=True)
+
+    def test_make_lists_the_targets(self):
+        self.assertEqual(re.findall(r"(?m)^make (\w+)", self.make()), ["cluster", "node1", "client", "test"])
+
+    def test_its_tests_pass(self):
+        subprocess.run(["make", "test"], cwd=self.copy, env=ENV, check=True)
+
+    def test_three_single_nodes_elect_a_leader(self):
+        for target in ("node1", "node2", "node3"):
+            self.start(target)
+        self.sees("n3 leads n1 n2 n3", count=3)
+
+    def test_the_cluster_outlives_its_leader(self):
+        self.start("cluster")
+        self.sees("n3 leads n1 n2 n3", count=3)
+        self.assertIn("O'Brien: Lunch?", self.make("client", "NAME=O'Brien", *self.variables, typed="Lunch?\n"))
+        os.kill(int(self.sees(r"kill -9 (\d+)")), signal.SIGKILL)
+        self.sees(r"n3 \| \(ended\)")
+        self.assertIn("bob: Yes!", self.make("client", "NAME=bob", *self.variables, typed="Yes!\n"))
