@@ -1,4 +1,4 @@
-# README.md explains these targets, and has the same commands without make.
+# The handout's README.md explains these targets, and has the same commands without make. A copy from `make lab` has this file too.
 
 # Who chats, and further options of a server or a client.
 NAME = guest
@@ -24,6 +24,7 @@ given = $(or $(if $(filter-out 0,$(MINE)),,$(wildcard $(BIN)/$1 $(BIN)/$1.exe)),
 member = n$1=127.0.0.1:$(word $1,$(RAFT_PORTS))
 CLUSTER = $(call member,1),$(call member,2),$(call member,3)
 
+.DEFAULT_GOAL := $(if $(shell command -v cargo 2>/dev/null),labs,help)
 .PHONY: labs grade experiment project watch gossip help textbook
 
 labs:
@@ -32,9 +33,11 @@ labs:
 help:
 	@echo 'make labs                  lists the labs'
 	@echo 'make grade LAB=framing     grades a lab'
+ifneq ($(wildcard projects),)
 	@echo 'make project PROJECT=node  grades a project, node or raft'
 	@echo 'make watch                 plays the stories on your Raft'
 	@echo 'README.md has the other commands, and those that start a chat.'
+endif
 
 grade:
 	@$(RUN) course grade $(call quote,$(LAB)) $(AS_JSON) $(if $(REPLAY),$(call quote,--replay=$(REPLAY)))

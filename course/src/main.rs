@@ -81,8 +81,14 @@ fn start(root: &Path, lab: &Lab) -> Result<String> {
     }
     // Made under another name, so that an interrupted copy never passes for a student's work.
     let partial = root.join(format!("student/.{}.partial", lab.name));
-    tree::mirror(root, &partial, &lab.empty(root)?)?;
-    fs::copy(lab.folder.join("README.md"), partial.join(TASK))?;
+    if lab.is_in_textbook() {
+        tree::copy_small_lab(root, &partial, lab)?;
+    } else {
+        tree::mirror(root, &partial, &lab.empty(root)?)?;
+    }
+    // The copy is one folder nearer to the lessons than the lab's own folder is.
+    let task = fs::read_to_string(lab.folder.join("README.md"))?;
+    fs::write(partial.join(TASK), task.replace("](../../../", "](../../"))?;
     fs::rename(partial, root.join(&copy))?;
 
     let files: Vec<_> = lab.files.iter().map(|file| format!("{copy}/{}", file.display())).collect();
@@ -91,7 +97,7 @@ fn start(root: &Path, lab: &Lab) -> Result<String> {
 }
 
 fn grade(root: &Path, lab: &Lab, options: &[&str]) -> Result<bool> {
-    // The copy has the Makefile too, so a student may well be inside it.
+    // The copy has a Makefile too, so a student may well be inside it.
     let is_inside_copy = root.join(TASK).exists() || handout::is_handout(root);
     let mut from = if is_inside_copy { root.into() } else { Path::new("student").join(&lab.name) };
     let (mut as_json, mut replay) = (false, None);

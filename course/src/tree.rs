@@ -5,12 +5,42 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::Result;
-use crate::lab::Solution;
+use crate::lab::{Lab, Solution};
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
 const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
-    rust-toolchain.toml benches course deploy docs examples lab make projects scripts src testkit \
+    rust-toolchain.toml course deploy docs examples lab make projects scripts src testkit \
     tests textbook";
+
+/// What a lab in the small programs needs, besides its own folder: those programs, and the grader.
+const SMALL_LAB: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml course/Cargo.toml \
+    course/src course/grader textbook/Cargo.toml textbook/src textbook/tests/textbook/no_dead_code.rs \
+    textbook/wire textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src";
+
+/// The first command of cargo in the copy drops the server's packages from Cargo.lock.
+const SMALL_WORKSPACE: &str = r#"[workspace]
+members = ["course", "course/grader", "textbook"]
+resolver = "3"
+
+[workspace.lints.rust]
+unsafe_code = "forbid"
+"#;
+
+/// Writes a workspace without the server to `copy`, in which a student does `lab`.
+pub(crate) fn copy_small_lab(root: &Path, copy: &Path, lab: &Lab) -> Result<()> {
+    let lab_folder = format!("course/labs/{}", lab.name);
+    let needed: Vec<_> = SMALL_LAB.split_whitespace().chain([lab_folder.as_str()]).collect();
+    for file in sources(root)? {
+        if needed.iter().any(|path| file.starts_with(path)) {
+            write_if_changed(&copy.join(&file), &fs::read(root.join(&file))?)?;
+        }
+    }
+    for (file, text) in lab.empty(root)? {
+        write_if_changed(&copy.join(file), text.as_bytes())?;
+    }
+    write_if_changed(&copy.join("Makefile"), &fs::read(root.join("course/handout/Makefile"))?)?;
+    write_if_changed(&copy.join("Cargo.toml"), SMALL_WORKSPACE.as_bytes())
+}
 
 /// Makes `copy` equal to the workspace at `root`, but with the files of `solution`.
 ///
@@ -67,6 +97,21 @@ pub(crate) fn sources(root: &Path) -> Result<BTreeSet<PathBuf>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lab_in_the_textbook_is_copied_without_the_server() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        for lab in Lab::all(&root).unwrap().iter().filter(|lab| lab.is_in_textbook()) {
+            let copy = tempfile::tempdir().unwrap();
+            let copy = copy.path();
+            copy_small_lab(&root, copy, lab).unwrap();
+            assert_eq!(lab.read(copy).unwrap(), lab.empty(&root).unwrap());
+            assert_eq!(Lab::all(copy).unwrap().len(), 1);
+            let size = |file: &PathBuf| copy.join(file).metadata().unwrap().len();
+            let bytes: u64 = sources(copy).unwrap().iter().map(size).sum();
+            assert!(bytes < 1 << 20, "{} has {bytes} bytes", lab.name);
+        }
+    }
 
     #[test]
     fn a_mirror_follows_the_sources_and_leaves_out_the_rest() {

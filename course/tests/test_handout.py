@@ -87,6 +87,7 @@ class Handout(unittest.TestCase):
         command = ["make", "project", "PROJECT=raft", f"PROGRAM={sys.executable} projects/raft/raft.py"]
         result = subprocess.run(command, cwd=HANDOUT, env={"PATH": str(tools)}, check=False, capture_output=True, text=True)
         self.assertIn("NotImplementedError: stage 0", result.stdout, result.stderr)
+        self.assertIn("make project", subprocess.check_output(["make"], cwd=HANDOUT, env={"PATH": str(tools)}, text=True))
 
     def test_the_first_project(self):
         discovery = f"DISCOVERY={min(free_port(), 65000)}"
