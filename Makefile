@@ -33,13 +33,13 @@ LIST = echo 'make TARGET [VARIABLE=VALUE ...]' && awk -f make/help.awk
 .DEFAULT_GOAL = help
 
 .PHONY: textbook textbook1 textbook2 textbook3 textbook-client textbook-test cluster node1 node2 node3 client status explain build
-.PHONY: install clean help help-all
+.PHONY: chat install clean help help-all
 
 ##@ The textbook: the class diagram as a small program
 
 textbook: ### run three nodes until ctrl-c, and say how to chat and which one to kill
 	@cargo build --locked --package textbook
-	@exec sh scripts/cluster.sh --textbook "$${CARGO_TARGET_DIR:-target}/debug/textbook" 7101 7102 7103 -- $(OPTIONS)
+	@NODE_TARGET=textbook CLIENT_TARGET=textbook-client exec sh textbook/cluster.sh "$${CARGO_TARGET_DIR:-target}/debug/textbook" 7101 7102 7103 $(OPTIONS)
 
 textbook1: ### run one node, for three terminals; also textbook2 and textbook3
 textbook1 textbook2 textbook3:
@@ -53,7 +53,11 @@ textbook-test: ### run the textbook's tests alone
 
 ##@ The team's chat
 
-cluster: build ### run three servers, their logs prefixed, until ctrl-c
+chat: DATA = data/chat
+chat: build ### run the whole chat on three servers until ctrl-c, and print the first admin's link
+	@exec sh scripts/chat.sh "$(PROGRAM)" $(call quote,$(DATA)) '$(PORT1)' '$(PORT2)' '$(PORT3)' $(OPTIONS)
+
+cluster: build ### run three servers of DESIGN for guests, their logs prefixed, until ctrl-c
 	@DATA=$(call quote,$(DATA)) exec sh scripts/cluster.sh "$(PROGRAM)" $(PORT1) $(PORT2) $(PORT3) -- $(SERVER_OPTIONS)
 
 node1: ### run one server, for three terminals; also node2 and node3

@@ -1,17 +1,12 @@
 #!/bin/sh
 # Runs the servers of a cluster on this machine until ctrl-c, their logs prefixed with their names.
 #
-#   usage: scripts/cluster.sh [--textbook] PROGRAM PORT... [-- OPTION...]
+#   usage: scripts/cluster.sh PROGRAM PORT... [-- OPTION...]
 #
 # The first port is that of n1, and so on. The options are handed to every server. The data folders are
-# $DATA/n1 and so on, ./data/n1 when DATA is not set. The textbook's nodes have no data, and find each other by UDP.
+# $DATA/n1 and so on, ./data/n1 when DATA is not set.
 set -eu
 
-kind=server
-if [ "$1" = --textbook ]; then
-    kind=textbook
-    shift
-fi
 program=$1
 shift
 ports=
@@ -27,14 +22,10 @@ for port in $ports; do
 done
 
 temp=$(mktemp -d "${TMPDIR:-/tmp}/roundtable.XXXXXX")
-if [ $kind = textbook ]; then
-    trap 'rm -rf "$temp"' EXIT
-else
-    trap 'rm -rf "$temp" data/addresses' EXIT
-    # `make client` and its like look here.
-    mkdir -p data
-    echo "$peers" >data/addresses
-fi
+trap 'rm -rf "$temp" data/addresses' EXIT
+# `make client` and its like look here.
+mkdir -p data
+echo "$peers" >data/addresses
 escape=$(printf '\033')
 
 # Prints standard input with "n1 | " before each line, in the colour of server $1 on a terminal.
@@ -45,7 +36,6 @@ prefix() {
     fi
     while IFS= read -r line || [ -n "$line" ]; do
         printf '%s %s\n' "$label" "$line"
-        case $line in *" listens on "*) : >"$temp/n$1.listens" ;; esac
     done
     printf '%s (ended)\n' "$label"
 }
@@ -68,10 +58,6 @@ run_server() {
     exec "$program" server --id "n$number" --listen "127.0.0.1:$port" --peers "$peers" --data "${DATA:-data}/n$number" "$@"
 }
 
-run_textbook() {
-    exec "$program" server "n$number" --port "$port" "$@"
-}
-
 servers=
 printers=
 started=
@@ -80,20 +66,15 @@ for port in $ports; do
     number=$((number + 1))
     prefix "$number" <"$temp/n$number" &
     printers="$printers $!"
-    "run_$kind" "$@" </dev/null >"$temp/n$number" 2>&1 &
+    run_server "$@" </dev/null >"$temp/n$number" 2>&1 &
     servers="$servers $!"
     started="${started}n$number is process $!, on 127.0.0.1:$port
 "
 done
 [ $own_groups = no ] || set +m # Some shells would report each job that ends.
-if [ $kind = textbook ]; then
-    hints="to chat, in two other terminals:   make textbook-client NAME=alice   and   make textbook-client NAME=bob
-to kill the leader, which is n$number:   kill -9 $!
-to start it again:                 make textbook$number"
-else
-    hints="to chat, in two other terminals:   make client NAME=alice   and   make client NAME=bob
+hints="to chat in a browser:              http://${peers%%,*}/
+to chat, in two other terminals:   make client NAME=alice   and   make client NAME=bob
 to kill the leader:                kill -9 with its process from above; the log says who leads"
-fi
 
 any_left() {
     for pid in $servers; do
@@ -125,28 +106,8 @@ else
 fi
 trap 'stop now' TERM HUP
 
-# Waits until each of the textbook's nodes says that it listens, and fails if one ends instead.
-# RUST_LOG=warn hides that line, so a node that still runs after ten seconds counts too.
-nodes_listen() {
-    number=0 tenths=0
-    for pid in $servers; do
-        number=$((number + 1))
-        until [ -e "$temp/n$number.listens" ] || [ $tenths -ge 100 ]; do
-            kill -0 "$pid" 2>/dev/null || return 1
-            sleep 0.1
-            tenths=$((tenths + 1))
-        done
-    done
-}
-if [ $kind = server ] || nodes_listen; then
-    # One write, so that no line of a log comes between these.
-    printf '\n%s\n%s\nctrl-c stops them all\n\n' "$started" "$hints"
-elif [ $stopping = no ]; then
-    stop now
-    wait
-    echo "n$number did not start; its last lines above say why. Is another cluster still running?" >&2
-    exit 1
-fi
+# One write, so that no line of a log comes between these.
+printf '\n%s\n%s\nctrl-c stops them all\n\n' "$started" "$hints"
 
 failed=no
 for pid in $servers; do

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::args::ClientOptions;
-use super::args::client::warn_if_converted;
+use super::args::client::{LOBBY, warn_if_converted};
 use super::connect::Servers;
 use super::warn;
 use crate::client::status_query::ask;
@@ -105,9 +105,12 @@ fn settle_room(name: &mut Name, typed: &str, found: Option<Resolved>) -> Result<
                 "found no room {typed:?}, but a private room has a similar title; check the title, or give a name such as {name} to make a public room"
             )));
         }
-        warn(&format!(
-            "found no room {typed:?}; a new name makes a public room, which everybody can read"
-        ));
+        // The lobby exists from its first visitor on, so its name is no slip.
+        if name.as_str() != LOBBY {
+            warn(&format!(
+                "found no room {typed:?}; a new name makes a public room, which everybody can read"
+            ));
+        }
     }
     if *name == given {
         warn_if_converted(typed, name);

@@ -14,6 +14,9 @@ use crate::domain::ids::{Name, NameFault};
 use crate::input::options::{bytes, choice, millis, number};
 use crate::input::{name, yes_or_no};
 
+/// The room that a client joins unless it is given another.
+pub(crate) const LOBBY: &str = "lobby";
+
 /// The login name, and the number of the terminal: two terminals of one user get two names.
 pub(crate) fn default_name() -> Name {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
@@ -52,7 +55,7 @@ pub(crate) struct ClientOptions {
     #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user_or_address)]
     pub(crate) name: Name,
     /// Room to join, by its name or title
-    #[arg(long, default_value = "lobby", value_parser = name::room)]
+    #[arg(long, default_value = LOBBY, value_parser = name::room)]
     pub(crate) room: Name,
     /// Number of earlier messages to show first [default: 50]
     #[arg(long, value_name = "N", value_parser = number::<u32>(0))]
@@ -100,7 +103,7 @@ pub(crate) struct ClientOptions {
 impl ClientOptions {
     /// Whether the user has left the choice of the room to the client.
     pub(crate) fn takes_any_room(&self) -> bool {
-        self.room_source == Some(ValueSource::DefaultValue) && self.room.as_str() == "lobby"
+        self.room_source == Some(ValueSource::DefaultValue) && self.room.as_str() == LOBBY
     }
 
     /// How long to continue after the last acknowledgement.

@@ -1,0 +1,104 @@
+#!/bin/sh
+# Runs a team's chat on this machine until ctrl-c: servers of the design raft on loopback, closed to guests.
+#
+#   usage: scripts/chat.sh PROGRAM DATA PORT1 PORT2 PORT3 [OPTION...]
+#
+# The options are handed to every server. Server n1 keeps its data in DATA/n1 and its log in DATA/n1.log, and so on.
+# A server that ends is started again, as a service manager would do, so that links to its page keep working.
+set -eu
+
+program=$1 data=$2 address1=127.0.0.1:$3 address2=127.0.0.1:$4 address3=127.0.0.1:$5
+shift 5
+addresses=$address1,$address2,$address3
+other_ports='To use other ports: make chat PORT1=8001 PORT2=8002 PORT3=8003'
+restart_after_s=${RESTART_AFTER_S:-10}
+# These would make the operator's commands below speak TLS, or go to another chat.
+unset ROUNDTABLE_KEY ROUNDTABLE_KEY_FILE ROUNDTABLE_TLS ROUNDTABLE_CONNECT ROUNDTABLE_CONFIG
+
+# The functions take the number of a server. Its process is in pid1, pid2 or pid3, and its address in address1 and so on.
+pid_of() { eval "echo \"\${pid$1:-}\""; }
+address_of() { eval "echo \"\$address$1\""; }
+runs() { kill -0 "$(pid_of "$1")" 2>/dev/null; }
+passes() { "$program" status --connect "$(address_of "$1")" --check "$2" >/dev/null 2>&1; }
+operate() { "$program" "$@" --connect "$addresses"; }
+
+start() {
+    number=$1
+    shift
+    "$program" server --design raft --guests no --no-discovery --peers "$addresses" --id "n$number" \
+        --listen "$(address_of "$number")" --data "$data/n$number" "$@" </dev/null >>"$data/n$number.log" 2>&1 &
+    eval "pid$number=$!"
+}
+
+stop_all() {
+    trap '' INT TERM HUP
+    for number in 1 2 3; do kill -TERM "$(pid_of "$number")" 2>/dev/null || true; done
+    wait
+    [ "$(cat data/addresses 2>/dev/null)" != "$addresses" ] || [ -z "${has_begun:-}" ] || rm data/addresses
+}
+
+fail() { printf '%s\n' "$@" >&2 && exit 1; }
+
+# Waits until the server accepts clients. Returns at once if a server has ended, because a majority may then never form.
+await_ready() {
+    until passes "$1" ready; do
+        runs 1 && runs 2 && runs 3 || return 0
+        sleep 0.2
+    done
+}
+
+print_leader() {
+    leader=$(operate status 2>/dev/null | sed -n 's/^leader  *n\([123]\)$/\1/p')
+    if [ -n "$leader" ] && runs "$leader"; then
+        echo "n$leader is the leader. To see the chat survive without it: kill -9 $(pid_of "$leader")"
+    fi
+}
+
+# A link for the first admin, until one has been used. Afterwards, the way to log in.
+print_way_in() {
+    accounts=$(operate user list)
+    case $(echo "$accounts" | awk '$1 == "admin" { print $3 } NR == 2 { any = 1 } END { if (!any) print "nobody" }') in
+    nobody) invitation=$(operate user add admin --role admin --invite 2>&1) || fail "$invitation" ;;
+    invited) invitation=$(operate user passwd admin --invite 2>&1) || fail "$invitation" ;;
+    *)
+        printf 'The chat has kept its data. Log in as admin, or with your own account:\n\n  http://%s/\n\n' "$address1"
+        printf 'If you forgot the password: %s user passwd admin --invite --connect %s\n' "$program" "$address1"
+        return
+        ;;
+    esac
+    printf 'Open this link to log in as the first admin:\n\n  %s\n' "$(echo "$invitation" | grep -o 'http[^ ]*#invitation=[^ ]*')"
+}
+
+# Another Roundtable would answer the questions below in place of these servers.
+for number in 1 2 3; do
+    ! passes $number alive || fail "Roundtable already runs at $(address_of $number). Stop it with ctrl-c in its terminal." "$other_ports"
+done
+
+trap stop_all EXIT
+trap 'exit 0' INT TERM HUP
+mkdir -p "$data" data
+for number in 1 2 3; do start $number "$@"; done
+for number in 1 2 3; do await_ready $number; done
+for number in 1 2 3; do
+    runs $number || fail "n$number did not start: $(sed -n -e '/^roundtable: /h' -e '${x;s/^roundtable: //;p;}' "$data/n$number.log")" "$other_ports"
+done
+# `make status` and its like look here.
+echo "$addresses" >data/addresses
+has_begun=yes
+
+echo
+print_way_in
+printf '\nThree servers run, with their data and logs in %s. ctrl-c stops them.\n' "$data"
+print_leader
+
+while sleep 0.5; do
+    for ended in 1 2 3; do
+        runs $ended && continue
+        echo "n$ended has ended, and starts again in $restart_after_s s."
+        sleep "$restart_after_s" &
+        wait $!
+        start $ended "$@"
+        await_ready $ended
+        ! runs $ended || { echo "n$ended is back." && print_leader; }
+    done
+done
