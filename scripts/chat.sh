@@ -4,7 +4,7 @@
 #   usage: scripts/chat.sh PROGRAM DATA PORT1 PORT2 PORT3 [OPTION...]
 #
 # The options are handed to every server. Server n1 keeps its data in DATA/n1 and its log in DATA/n1.log, and so on.
-# A server that ends is started again, as a service manager would do, so that links to its page keep working.
+# A server that ends is started again after $RESTART_AFTER_S seconds, 10 by default, so that links to its page keep working.
 set -eu
 
 program=$1 data=$2 address1=127.0.0.1:$3 address2=127.0.0.1:$4 address3=127.0.0.1:$5
@@ -80,7 +80,7 @@ mkdir -p "$data" data
 for number in 1 2 3; do start $number "$@"; done
 for number in 1 2 3; do await_ready $number; done
 for number in 1 2 3; do
-    runs $number || fail "n$number did not start: $(sed -n -e '/^roundtable: /h' -e '${x;s/^roundtable: //;p;}' "$data/n$number.log")" "$other_ports"
+    runs $number || fail "n$number did not start: $(sed -n 's/^roundtable: //p' "$data/n$number.log" | tail -n 1)" "$other_ports"
 done
 # `make status` and its like look here.
 echo "$addresses" >data/addresses
