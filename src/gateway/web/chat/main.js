@@ -16,6 +16,7 @@ import { $, isComposing } from "./widgets/dom.js";
 import { focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
 import { Entrance, invitation } from "./account/entrance.js";
 import { offerMail } from "./account/mail.js";
+import { showHowToGetAccount } from "./account/no_account.js";
 import { newSession } from "./session/errands.js";
 import { roomHandlers, tellOfLast } from "./model/events.js";
 import { Finder } from "./shell/finder.js";
@@ -193,6 +194,8 @@ function askPeopleAgain() {
   if (chat.session.hasAccount) act(chat.session.put(questions.login({ kind: "own" })));
   people.outdated();
   chat.members.refresher.soon();
+  // An invitation or an import may have completed a first step.
+  if (chat.roster.offered && chat.role === "admin") home.refresher.soon();
 }
 
 function askMembers() {
@@ -330,6 +333,7 @@ $("chat").onclick = ({ target }) => {
   if (named && !named.closest("a")) showCard(named.dataset.person, named);
 };
 for (const [step, item] of Object.entries({ help: "show-help", notify: "notifications", profile: "show-profile" })) $(`greeting-${step}`).onclick = () => $(item).click();
+$("get-account").onclick = showHowToGetAccount;
 $("shade").onclick = go.closeDrawer;
 addConversation.onclick = go.showPeople;
 $("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration();

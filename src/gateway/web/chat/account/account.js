@@ -6,12 +6,12 @@ import { askWithProof } from "./proof.js";
 import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { isolated } from "../text/text.js";
+import { displayNameIn } from "./user_name.js";
 import { factorPart, signOnPart, tokenPart, waysOf } from "./ways_in.js";
 
 /** @typedef {import("../widgets/dialog.js").Ask} Ask */
 
 const PASSWORD_MIN = 8;
-const DISPLAY_NAME_BYTES_MAX = 200;
 
 export function showMailAndPush() {
   const sheet = new Sheet("E-mail and push");
@@ -42,16 +42,6 @@ export function showLogins(changePassword) {
       ...tokenPart(ways, ask, () => devices.load().catch(() => {})),
     ];
   });
-}
-
-/**
- * The text of a field for a display name. Throws if it is too long.
- * @param {HTMLInputElement} field
- */
-export function displayNameIn(field) {
-  const text = field.value.trim();
-  if (new TextEncoder().encode(text).length > DISPLAY_NAME_BYTES_MAX) throw new Error(`This name is too long: at most ${DISPLAY_NAME_BYTES_MAX} bytes.`);
-  return text;
 }
 
 /**

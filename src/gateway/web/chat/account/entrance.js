@@ -3,16 +3,20 @@
 import { whyNoSocket } from "../session/dial.js";
 import { deliver, logIn, logOut } from "../session/errands.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser } from "../model/memory.js";
+import { ask } from "../model/state.js";
 import { forgetSlots, hasSlots, hasUnsent, leftSlots, newSlot, ownSlot } from "../session/slots.js";
 import { arrive, followAccount, newHomeOf } from "./moving.js";
 import { logInWithFactor } from "./second_factor.js";
 import { finishSignOn, isBackFromProvider } from "./sign_on.js";
+import { askAnyServer } from "../session/stranger.js";
+import { saveRealName } from "./user_name.js";
 import { Welcome } from "./welcome.js";
 import { resetAddress } from "../widgets/layers.js";
 
 // As long as the servers keep a login without use. They do not end the shared password of `ring`, or a token that an admin made.
 const LASTS_MS = 30 * 24 * 60 * 60 * 1000;
 const NO_PASSWORD = ["PASSWORD_NEEDED", "WRONG_PASSWORD", "UNSUPPORTED"];
+const NO_SUCH_LOGIN = ["WRONG_PASSWORD", "INVALID_NAME"];
 
 function tokenOf(name) {
   const { token, usedAt } = ofUser(name);
@@ -27,7 +31,7 @@ export function invitation() {
 }
 
 export class Entrance {
-  #welcome = new Welcome((name, password, chosen) => this.#submit(name, password, chosen));
+  #welcome = new Welcome((filled) => this.#submit(filled));
   // The user of the running session: {name, slot, token: the stored one, password: what the session uses}.
   #user = null;
   // While the password is changed: {end: the event, if the servers have ended the running session}.
@@ -48,6 +52,8 @@ export class Entrance {
     // People keep the link for many as their way into the chat.
     if (!invited || (!invited.name && tokenOf(ofAll().name))) return this.#resume();
     this.#welcome.invite(invited);
+    const question = { type: "LOGIN", content: { kind: "invited", name: invited.name, token: invited.code } };
+    if (invited.name) askAnyServer(question).then((answer) => this.#welcome.offerName(invited.code, answer.display_name));
     // Without a new password, the servers only tell whether the invitation is valid.
     const { code } = await logIn(invited.name || `new-${Date.now()}`, invited.code);
     if (code !== "WRONG_PASSWORD" || this.#user) return undefined;
@@ -57,14 +63,14 @@ export class Entrance {
   }
 
   async #signOn() {
-    const { name, token, reason } = await finishSignOn();
+    const { name, token, realName, reason } = await finishSignOn();
     if (token) {
       if (invitation()) resetAddress();
       const former = tokenOf(name);
       keepForUser(name, { token, usedAt: Date.now(), hasAccount: true });
       // A stored session would resume with the former login, which is not recent.
       if (former) await logOut(name, former);
-      return this.#enter(name, { isShown: true });
+      return this.#enter(name, { isShown: true, realName });
     }
     await this.open();
     return this.#user ? this.chat.warn(reason) : this.#welcome.show({ name: invitation()?.name ?? ofAll().name, reason });
@@ -88,18 +94,20 @@ export class Entrance {
     return slot;
   }
 
-  async #submit(name, password, chosen) {
+  // `typed` may be the name of an account from the first release, which took any text. So it is tried before the user name made of it.
+  async #submit({ name, typed, realName, password, chosen }) {
     if (!password) return this.#enter(name);
-    const { code, reason, token, name: known } = await logInWithFactor(name, password, chosen);
+    const asTyped = typed && (await logInWithFactor(typed, password));
+    const { code, reason, token, name: known } = asTyped && !NO_SUCH_LOGIN.includes(asTyped.code) ? asTyped : await logInWithFactor(name, password, chosen);
     const advice = code === "WRONG_PASSWORD" && name.includes("@") ? ". An address works only if you have confirmed it at this site; your user name always works" : "";
     if (code) return this.#refuse({ name, code, reason: reason && reason + advice });
     keepForUser(known, { token, usedAt: Date.now(), hasAccount: true });
-    await this.#enter(known, { password: chosen ?? password, isShown: true });
+    await this.#enter(known, { password: chosen ?? password, isShown: true, realName, replaces: Boolean(chosen) });
     if (!token) this.chat.warn(`You will have to log in again in another tab and tomorrow: ${reason}.`);
     return undefined;
   }
 
-  async #enter(name, { slot, password, isShown } = {}) {
+  async #enter(name, { slot, password, isShown, realName, replaces } = {}) {
     if (this.#user) return;
     const token = tokenOf(name);
     const user = { name, token, password: token ?? password };
@@ -107,6 +115,7 @@ export class Entrance {
     user.slot = (slot ?? (await this.#slotOf(name)) ?? (await newSlot({ name }))).asOwn();
     this.chat.start(user.slot, user.password);
     if (isShown) this.chat.show();
+    saveRealName(ask, { name, realName, replaces }).then((fault) => fault && this.chat.warn(fault));
   }
 
   hide() {

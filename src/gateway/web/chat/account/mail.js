@@ -1,5 +1,6 @@
 // E-mail: the own address, a forgotten password, invitations, the links in mails, and the tests of a mail and a push.
 
+import { notificationAdvice } from "../shell/attention.js";
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -54,7 +55,7 @@ export async function mailPart(ask) {
   /** @type {(type: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
   const test = (type, text, show) =>
     form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => "It is on its way."));
-  const push = [element("h3", {}, "Push"), test("PUSH", "A push goes to each device on which notifications are on.")];
+  const push = [element("h3", {}, "Push"), ...(await notificationAdvice()), test("PUSH", "A push goes to each device on which notifications are on.")];
   if (!offered && !own) return push;
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
   let collects = false;

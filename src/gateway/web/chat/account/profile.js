@@ -5,7 +5,7 @@ import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { home, minuteOf } from "../model/home.js";
 import { people } from "../model/people.js";
-import { displayNameIn } from "./account.js";
+import { displayNameIn } from "./user_name.js";
 import { squareOf } from "../files/pictures.js";
 import { ask, chat } from "../model/state.js";
 import { withEmoji } from "../text/emoji.js";

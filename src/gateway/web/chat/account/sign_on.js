@@ -11,9 +11,11 @@ import { registration } from "../shell/offline.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element, facts } from "../widgets/dom.js";
 import { deviceName } from "./device.js";
+import { NameFields } from "./user_name.js";
 import { resetAddress } from "../widgets/layers.js";
 
 /** @typedef {[string, string]} Link The name of an existing account, and its invitation or a token from ACCOUNT `link`. */
+/** @typedef {{name: string, realName: string}} Names */
 
 const PENDING = `${ALL}.sign-on`;
 const PAGE = new URL(".", location.href).href;
@@ -21,8 +23,8 @@ const INSTALL_MS_MAX = 3000;
 
 /**
  * Leaves the page for the provider, or throws an Error.
- * @param {{link?: Link, isAgain?: boolean, chosen?: string, isProof?: boolean}} [options] `isAgain`: the page repeats a login by itself.
- * `chosen`: the user name that the person has chosen. `isProof`: the provider shall ask for the person's credentials again.
+ * @param {{link?: Link, isAgain?: boolean, chosen?: Names, isProof?: boolean}} [options] `isAgain`: the page repeats a login by itself.
+ * `chosen`: the names that the person has chosen. `isProof`: the provider shall ask for the person's credentials again.
  */
 export async function signOn({ link, isAgain, chosen, isProof } = {}) {
   const secret = randomHex(16);
@@ -44,7 +46,7 @@ export function isBackFromProvider() {
   return query.has("error") || (query.has("code") && query.has("state"));
 }
 
-/** @returns {{secret?: string, state?: string, link?: Link, isAgain?: boolean, chosen?: string, hash?: string}} */
+/** @returns {{secret?: string, state?: string, link?: Link, isAgain?: boolean, chosen?: Names, hash?: string}} */
 function takePending() {
   try {
     const text = sessionStorage.getItem(PENDING);
@@ -56,31 +58,33 @@ function takePending() {
 }
 
 /**
- * Asks for a user name, and repeats the request with it.
+ * Asks for a name, and repeats the request with its user name.
  * @param {object} content
  * @param {string} why
- * @returns {Promise<object>} The answer of the servers.
+ * @returns {Promise<object>} The answer of the servers, with the `realName`.
  */
 function chooseName(content, why) {
   const sheet = new Sheet("Choose your user name");
-  const field = element("input", { name: "chosen", required: true, autofocus: true, autocapitalize: "none", autocomplete: "username", spellcheck: false });
+  const field = element("input", { name: "chosen", required: true, autofocus: true, dir: "auto", autocomplete: "name" });
+  const names = new NameFields(field);
   const about = hint(`You need one, because ${why.replace(/ \(.*/, "")}. Colleagues mention you by it, and it cannot be changed.`);
   return new Promise((resolve) => {
     sheet.dialog.addEventListener("close", () => resolve({ code: "CANCELLED", reason: "you have chosen no name" }));
     const choose = async () => {
-      const answer = await askAnyServer({ type: "LOGIN", content: { ...content, name: field.value } });
+      const chosen = await names.read();
+      const answer = await askAnyServer({ type: "LOGIN", content: { ...content, name: chosen.name } });
       if (answer.code === "NAME_NEEDED") throw answer;
       // Only the first server knows this sign-on, and not for long.
-      if (answer.code) return signOn({ isAgain: true, chosen: field.value }).then(() => "The sign-on begins again.");
-      resolve(answer);
+      if (answer.code) return signOn({ isAgain: true, chosen }).then(() => "The sign-on begins again.");
+      resolve({ ...answer, realName: chosen.realName });
       sheet.dialog.close();
       return "";
     };
-    sheet.show("Choose your user name", () => [about, form({ name: "choose-name", verb: "Join", className: "primary" }, [labelled("User name", field)], choose)]);
+    sheet.show("Choose your user name", () => [about, form({ name: "choose-name", verb: "Join", className: "primary" }, [labelled("Your name", field), labelled("User name", names.user)], choose)]);
   });
 }
 
-/** @returns {Promise<{name?: string, token?: string, reason?: string}>} Only the reason if the login has failed. */
+/** @returns {Promise<{name?: string, token?: string, realName?: string, reason?: string}>} Only the reason if the login has failed. */
 export async function finishSignOn() {
   const query = Object.fromEntries(new URLSearchParams(location.search));
   const { secret, state, link, isAgain, chosen, hash = "" } = takePending();
@@ -88,11 +92,11 @@ export async function finishSignOn() {
   if (!state || query.state !== state) return { reason: "This sign-on was not begun in this tab. Please try again." };
   if (query.error) return { reason: `The provider refuses the sign-on: ${query.error_description ?? query.error}` };
   const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, "Signing on…"));
-  const content = { kind: "finish", secret, redirect: PAGE, state, code: query.code, device: deviceName(), link, name: chosen };
+  const content = { kind: "finish", secret, redirect: PAGE, state, code: query.code, device: deviceName(), link, name: chosen?.name };
   const answer = await askAnyServer({ type: "LOGIN", content });
   note.remove();
-  const { code, reason, isRepeated, name, token } = answer.code === "NAME_NEEDED" ? await chooseName(content, answer.reason) : answer;
-  if (!code) return { name, token };
+  const { code, reason, isRepeated, name, token, realName = chosen?.realName } = answer.code === "NAME_NEEDED" ? await chooseName(content, answer.reason) : answer;
+  if (!code) return { name, token, realName };
   if (!isRepeated || isAgain) return { reason: `The sign-on has failed: ${reason}.` };
   // A server may have died after it had used the code up.
   return signOn({ link, isAgain: true, chosen }).then(

@@ -1,41 +1,57 @@
-// The form before the chat. It asks a guest for a name, a member for name and password, and an invited user for a new password.
+// The form before the chat. It asks a guest for a name, a member for name and password, and an invited user for a name and a new password.
 
 import { linkIn } from "../messages/jump.js";
 import { teamName } from "../model/home.js";
 import { askStatus } from "../session/dial.js";
 import { $, facts } from "../widgets/dom.js";
-import { isName } from "../text/text.js";
+import { showHowToGetAccount } from "./no_account.js";
 import { offerSignOn } from "./sign_on.js";
+import { NameFields, asUserName, checkedUserName } from "./user_name.js";
 
 const NAMED_MAX = 3;
 const PASSWORD_MIN = 8;
 
+const hasAddress = () => $("name").value.trim().lastIndexOf("@") > 0;
+
 export class Welcome {
   // The invitation for which a password is chosen now.
   #invitation;
-  // Whether it is one for many, so that the user chooses the name, too.
-  #isOpen = false;
+  #names = new NameFields($("name"), $("user-name"));
 
-  // `submit(name, password, chosen)` begins a session; `chosen` is a new password, if `password` is an invitation.
+  // `submit({name, typed, realName, password, chosen})` begins a session; `chosen` is a new password, if `password` is an invitation.
+  // `typed` is the text from which a login's user name was derived.
   constructor(submit) {
     $("use-password").onclick = () => this.#ask("password");
-    $("welcome-form").onsubmit = (event) => {
+    $("no-account").onclick = showHowToGetAccount;
+    $("name").oninput = () => this.#showUserName();
+    $("welcome-form").onsubmit = async (event) => {
       event.preventDefault();
-      const password = this.#invitation ?? ($("password").value || undefined);
-      const typed = $("name").value.trim();
-      const name = typed.toLowerCase();
-      const chosen = this.#invitation && $("new-password").value;
-      // An account of the first release may have any name, and a login may name an e-mail address: the servers know.
-      if (typed.includes("@") && !password) this.#ask("password");
-      else if (!isName(name) && (!password || this.#invitation)) this.#refuse("A name has up to 32 letters, digits, - and _, and begins with a letter.");
-      else if (this.#invitation && [...chosen].length < PASSWORD_MIN) this.#refuse(`A password has at least ${PASSWORD_MIN} characters.`);
-      else if (this.#invitation && chosen !== $("new-again").value) this.#refuse("The two passwords differ.");
-      else {
-        $("join").disabled = true;
-        $("welcome-error").textContent = "";
-        submit(isName(name) ? name : typed, password, chosen);
-      }
+      if (!this.#invitation && hasAddress() && !$("password").value) return this.#ask("password");
+      $("join").disabled = true;
+      $("welcome-error").textContent = "";
+      return this.#read().then(submit, (error) => {
+        $("join").disabled = false;
+        this.#refuse(error.message);
+      });
     };
+  }
+
+  // Rejects if a field is wrong.
+  async #read() {
+    const [typed, password] = [$("name").value.trim(), $("password").value || undefined];
+    if ($("user-part").hidden) return { name: asUserName(typed) ?? (password ? typed : checkedUserName(typed)), password };
+    const names = await this.#names.read();
+    if (!this.#invitation) return { ...names, typed, password };
+    const chosen = $("new-password").value;
+    if ([...chosen].length < PASSWORD_MIN) throw new Error(`A password has at least ${PASSWORD_MIN} characters.`);
+    if (chosen !== $("new-again").value) throw new Error("The two passwords differ.");
+    return { ...names, password: this.#invitation, chosen };
+  }
+
+  // Without an invitation, one field is enough for a user name or an e-mail address.
+  #showUserName() {
+    const typed = $("name").value.trim();
+    $("user-part").hidden = !this.#invitation && (typed === "" || hasAddress() || asUserName(typed) !== undefined);
   }
 
   // Shows the form. If a session ended, also shows the reason.
@@ -46,7 +62,9 @@ export class Welcome {
     }
     const wasRefused = code === "PASSWORD_NEEDED" || code === "WRONG_PASSWORD";
     if (wasRefused) this.#invitation = undefined;
-    $("name").value = name;
+    // After a refusal, a real name stays as it was typed.
+    const isTyped = !$("welcome").hidden && !$("user-part").hidden && !$("user-name").readOnly && name === asUserName($("user-name").value);
+    if (!this.#invitation && !isTyped) this.#names.reset(name);
     if (this.#invitation) this.#ask("new");
     else if (wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");
     else this.#ask("name");
@@ -54,12 +72,19 @@ export class Welcome {
     this.#refuse(code === "PASSWORD_NEEDED" && facts.guests === "no" && !reason.startsWith("Your") ? "" : reason);
   }
 
-  // Lets `name` choose a password with the invitation `code`.
+  // Lets the account `name` choose a password with the invitation `code`. An invitation for many has no name.
   invite({ name, code }) {
     this.#invitation = code;
-    this.#isOpen = !name;
     $("password").value = "";
+    this.#names.reset("", name);
     this.show({ name });
+  }
+
+  // Fills in the display name that the account of the invitation `code` already has.
+  offerName(code, displayName) {
+    if (code !== this.#invitation || !displayName || $("name").value) return;
+    $("name").value = displayName;
+    if (document.activeElement === $("name")) $("new-password").focus();
   }
 
   // Whether the form is open for the login of `name`, or of nobody yet.
@@ -70,6 +95,7 @@ export class Welcome {
   hide() {
     $("welcome").hidden = true;
     this.#invitation = undefined;
+    this.#names.reset("");
     for (const id of ["password", "new-password", "new-again"]) $(id).value = "";
   }
 
@@ -87,17 +113,22 @@ export class Welcome {
     $("password-part").hidden = $("password").disabled = what !== "password";
     $("new-part").hidden = $("new-password").disabled = $("new-again").disabled = what !== "new";
     $("password").required = what === "password" && facts.guests === "no";
-    $("name").readOnly = what === "new" && !this.#isOpen;
+    const hasAccount = $("user-name").readOnly;
+    // A password manager stores the field that is marked as the user name.
+    const asRealName = { name: "name", autocomplete: "name", autocapitalize: "words" };
+    Object.assign($("name"), what === "new" ? asRealName : { name: "username", autocomplete: "username", autocapitalize: "none" }, { required: !hasAccount });
+    Object.assign($("user-name"), { autocomplete: what === "new" ? "username" : "off", tabIndex: hasAccount ? -1 : 0 });
+    $("user-name").labels[0].textContent = what === "name" ? "Others see you as" : "User name, for logins and @mentions";
+    this.#showUserName();
     $("welcome-title").textContent = teamName();
     $("use-password").hidden = true;
     $("join").disabled = false;
     $("join").textContent = { name: "Join", password: "Log in", new: "Set password and join" }[what];
     $("name").labels[0].textContent = what === "password" ? "Your user name or e-mail address" : "Your name";
-    const says = { name: "Type a name and start to talk.", password: "Log in to talk with your team.", new: "Welcome! Choose a password." };
-    $("who-is-here").textContent = what === "new" && this.#isOpen ? "Welcome! Choose a short user name, such as anna, and a password." : says[what];
-    const field = { name: "name", password: $("name").value ? "password" : "name", new: this.#isOpen ? "name" : "new-password" }[what];
-    $(field).focus();
-    offerSignOn($("name").readOnly ? [$("name").value, this.#invitation] : undefined);
+    const says = { name: "Type a name and start to talk.", password: "Log in to talk with your team.", new: "Welcome! Give your name, and choose a password." };
+    $("who-is-here").textContent = says[what];
+    $(what === "password" && $("name").value ? "password" : "name").focus();
+    offerSignOn(hasAccount ? [$("user-name").value, this.#invitation] : undefined);
     if (what === "name") askStatus((status) => $("welcome").dataset.asks === "name" && this.#showWhoIsHere(status));
   }
 

@@ -8,7 +8,7 @@ import { groupsView } from "./admin_groups.js";
 import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
 import { paged, rowOf, searchField } from "../widgets/paged.js";
-import { teamView } from "./admin_team.js";
+import { importView, namingForm, teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
@@ -35,6 +35,8 @@ export class Administration {
   /** @param {string} me */
   constructor(me) {
     this.me = me;
+    // A first step may be done now.
+    this.sheet.dialog.addEventListener("close", () => chat.roster?.offered && home.refresher.now());
   }
 
   /** @returns {Promise<object[]>} The `field` of all pages of an answer. */
@@ -92,7 +94,7 @@ export class Administration {
 
   showPeople() {
     this.sheet.show("Administration", async () => {
-      const invite = button("Invite a person", () => this.sheet.show("Invite a person", () => invitationView(this), () => this.showPeople()), "primary");
+      const invite = button("Invite a person", () => this.showInvitation(), "primary");
       // Servers of version 0.3 cannot search.
       if (!chat.session.hasMembers) {
         const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
@@ -102,6 +104,19 @@ export class Administration {
       const list = await paged("Nothing found.", (after) => this.#pageOfPeople(field.value, after), field);
       return [this.#tabs("People"), element("div", { className: "bar" }, field, invite), ...list];
     });
+  }
+
+  /** @param {string} [realName] @param {import("../model/rooms.js").Room} [room] to which the new person is invited, too */
+  showInvitation(realName = "", room = undefined) {
+    this.sheet.show("Invite a person", () => invitationView(this, realName, room), () => this.showPeople());
+  }
+
+  showNaming() {
+    this.sheet.show("Name your team", () => [namingForm(home.team, () => this.sheet.dialog.close())]);
+  }
+
+  showImport() {
+    this.sheet.show("Import history", importView);
   }
 
   showTeam() {

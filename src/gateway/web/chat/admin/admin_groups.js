@@ -1,8 +1,9 @@
 // The view in which an admin manages the named groups, such as @support.
 
+import { checkedUserName, proposal } from "../account/user_name.js";
 import { nameOf, people } from "../model/people.js";
 import { ask } from "../model/state.js";
-import { isName, isolated } from "../text/text.js";
+import { isolated } from "../text/text.js";
 import { choosePeople } from "../widgets/chooser.js";
 import { form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -22,11 +23,7 @@ export async function groupsView(admin) {
     use: (members) => ask("TEAM", { kind: "group", name, members }).then(() => void admin.showGroups()),
   });
   const field = element("input", { name: "group", autocomplete: "off", autocapitalize: "none", required: true, placeholder: "support" });
-  const add = async () => {
-    const name = field.value.trim().replace(/^@/, "").toLowerCase();
-    if (!isName(name)) throw new Error("A name has up to 32 letters, digits, - and _, and begins with a letter.");
-    return void edit(name);
-  };
+  const add = async () => void edit(checkedUserName(await proposal(field.value)));
   const rows = [...groups].map(([name, members]) => rowOf({ title: `@${name}`, note: members.map((one) => isolated(nameOf(one))).join(", "), open: () => edit(name) }));
   return [
     hint("A mention of a group notifies those of its members who may read the room."),

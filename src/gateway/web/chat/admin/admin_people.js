@@ -1,14 +1,15 @@
 // The views in which an admin invites a person, and changes an account. They do what `roundtable user` does: src/cli/user.rs.
 
 import { chatUrl } from "../model/chat_url.js";
-import { displayNameForm, displayNameIn } from "../account/account.js";
+import { displayNameForm } from "../account/account.js";
+import { NAME_MAX, NameFields, saveRealName } from "../account/user_name.js";
 import { deliveryLine, invitationPart } from "../account/mail.js";
-import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
+import { button, choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
-import { hex } from "../session/session_state.js";
+import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
-import { isName } from "../text/text.js";
+import { isolated } from "../text/text.js";
 import { factorForms } from "./admin_factor.js";
 
 /**
@@ -17,8 +18,6 @@ import { factorForms } from "./admin_factor.js";
  */
 
 const INVITATION_MS = 7 * 24 * 60 * 60 * 1000;
-const PROPOSAL_MS = 2000;
-const NAME_MAX = 32;
 const ROLES = {
   guest: "Guest: only public rooms",
   member: "Member: also private rooms",
@@ -34,18 +33,6 @@ const roleOf = (person) => (person.restricted ? "restricted" : person.role);
 function fieldsOf(role) {
   if (!(role in roles())) throw new Error("This server has no restricted guests yet.");
   return role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined };
-}
-
-// The user name that the page's server proposes for `fullName`. Without that server, it is made of the Latin letters.
-async function proposal(fullName) {
-  try {
-    const answer = await fetch(`user-name/${hex(new TextEncoder().encode(fullName))}`, { signal: AbortSignal.timeout(PROPOSAL_MS) });
-    if (answer.ok) return (await answer.text()).trim();
-  } catch {
-    // The chat may be on another server by now.
-  }
-  const words = fullName.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase().match(/[a-z][a-z0-9]*/g) ?? [];
-  return words.join("-").slice(0, NAME_MAX);
 }
 
 // `name`, with a number if it is taken.
@@ -70,46 +57,40 @@ async function invite(admin, change) {
   return `${chatUrl()}#invitation=${change.name}:${token.text}`;
 }
 
-function showLink(admin, name, link, ...more) {
-  const copy = copyForm(`The link for @${name}`, link);
-  const about = hint("With it, the person chooses a password. It works once, within 7 days, and is shown only now.");
+function showLink(admin, { name, realName }, link, ...more) {
+  const copy = copyForm(`The link for ${realName ? isolated(realName) : `@${name}`}`, link);
+  const isLocal = /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(link).hostname);
+  const local = isLocal ? " This chat can be reached only from this computer: open the link in another browser, or in a private window." : "";
+  const about = hint(`With it, the person chooses a password. It works once, within 7 days, and is shown only now.${local}`);
   admin.sheet.show("Send this link", () => [copy, about, ...more], () => admin.showPeople());
   invitationPart(admin.ask, name).then((part) => about.after(...part));
 }
 
 /**
  * @param {Administration} admin
+ * @param {string} typed the person's name, as far as the admin has typed it
+ * @param {import("../model/rooms.js").Room} [room] to which the person is invited, too
  */
-export function invitationView(admin) {
+export function invitationView(admin, typed, room) {
   const full = element("input", { name: "full", dir: "auto", autocomplete: "off", autofocus: true, maxLength: 200 });
-  const user = element("input", { name: "user", autocomplete: "off", autocapitalize: "none", spellcheck: false, maxLength: NAME_MAX });
+  const names = new NameFields(full, undefined, (name) => unused(admin, name));
+  names.reset(typed);
   const role = choice("role", roles(), "member");
-  // A name that the admin has typed is not replaced.
-  let [isTyped, proposing] = [false, undefined];
-  user.oninput = () => {
-    isTyped = user.value !== "";
-  };
-  const propose = async (text) => {
-    const name = text.trim() && (await unused(admin, await proposal(text)));
-    if (!isTyped && text === full.value) user.value = name;
-  };
-  full.oninput = () => {
-    proposing = propose(full.value);
-  };
-  const fields = [labelled("Full name", full), labelled("User name, for logins and @mentions", user), labelled("Role", role)];
+  const fields = [labelled("Full name", full), labelled("User name, for logins and @mentions", names.user), labelled("Role", role)];
   const work = async () => {
-    await proposing;
-    const [name, shown] = [user.value.trim().toLowerCase(), displayNameIn(full)];
-    if (!isName(name)) throw new Error("A user name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
+    const person = await names.read();
+    const { name } = person;
     const free = await unused(admin, name);
     if (free !== name) throw new Error(`@${name} is taken. @${free} is free.`);
     const link = await invite(admin, { kind: "add", name, ...fieldsOf(role.value) });
-    // The link must be shown even if the display name is refused.
-    const unnamed = ({ reason }) => [element("p", { className: "error" }, `The display name was not saved: ${reason}`)];
-    const more = shown ? await admin.ask("PERSON", { user: name, display_name: shown }).then(() => [], unnamed) : [];
-    showLink(admin, name, link, ...more);
+    // The link must be shown even if the rest is refused. A restricted guest gets no default rooms.
+    const faults = [await saveRealName(admin.ask, person)];
+    const needsRoom = room && (!room.listing?.default || role.value === "restricted");
+    if (needsRoom) await admin.ask("INVITE", { user: name }, room.id).catch(({ reason }) => faults.push(`Not invited to ${room.title}: ${reason}.`));
+    showLink(admin, person, link, ...faults.filter(Boolean).map((fault) => element("p", { className: "error" }, fault)));
   };
-  return [form({ name: "invite", verb: "Make the invitation", className: "primary" }, fields, work)];
+  const many = home.isKept ? [button("Make one link for many people", () => admin.showTeam(), "quiet")] : [];
+  return [form({ name: "invite", verb: "Make the invitation", className: "primary" }, fields, work), ...many];
 }
 
 /**
@@ -146,7 +127,7 @@ function roleForm(admin, person) {
 function resetForm(admin, { name }) {
   return form({ name: "reset", verb: "Reset password" }, [hint("Makes a link with which the person chooses a new password.")], async () => {
     if (!(await confirmed(`Reset the password of @${name}? It stops working, and all devices are logged out.`, "Reset password"))) return;
-    showLink(admin, name, await invite(admin, { kind: "reset", name }));
+    showLink(admin, { name }, await invite(admin, { kind: "reset", name }));
   });
 }
 

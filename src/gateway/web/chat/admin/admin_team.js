@@ -1,10 +1,11 @@
-// The view in which an admin names the team and its meeting service, and manages the invitation links for many.
+// The view in which an admin names the team and its meeting service, and manages the invitation links for many. Also the steps of an import.
 
 import { chatUrl } from "../model/chat_url.js";
-import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
+import { choice, command, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
-import { ask } from "../model/state.js";
+import { ofAll } from "../model/memory.js";
+import { ask, chat } from "../model/state.js";
 import { shortTime } from "../text/times.js";
 
 const DAYS = { 1: "1 day", 7: "7 days", 30: "30 days", 90: "90 days" };
@@ -23,10 +24,30 @@ function linkForm(admin) {
   });
 }
 
+/** @param {string} team its present name @param {() => void} [done] for a dialog that has only this form */
+export function namingForm(team, done) {
+  const name = element("input", { name: "team", dir: "auto", autocomplete: "off", autofocus: Boolean(done), maxLength: 100, value: team, placeholder: "Roundtable" });
+  const save = () => ask("TEAM", { kind: "name", name: name.value }).then(done).then(() => "The name is saved.");
+  return form({ name: "team", verb: "Save", className: done ? "primary" : "plain" }, [labelled("Name of the team", name)], save);
+}
+
+export function importView() {
+  const [{ address = location.host } = {}] = ofAll().servers?.filter((/** @type {{id: string}} */ { id }) => id === chat.session?.server) ?? [];
+  return [
+    element("p", {}, "An import brings your people, rooms, messages and files. Skip this step if your team begins here."),
+    element("h3", {}, "1. Get an export"),
+    hint("In Slack, an owner opens the workspace’s settings, and chooses “Import/Export Data”. In Mattermost, an admin runs “mmctl export create”."),
+    element("h3", {}, "2. Try it in a terminal"),
+    hint("For Mattermost, write mattermost in place of slack. If the cluster has a key, add --key-file."),
+    command(`roundtable import slack export.zip --connect ${address} --dry-run`),
+    element("h3", {}, "3. Import it"),
+    hint("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files, and --same NAME for each person who has an account here, such as you."),
+  ];
+}
+
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
   const { team, meeting = "", invitations = {} } = await ask("HOME");
-  const name = element("input", { name: "team", dir: "auto", autocomplete: "off", maxLength: 100, value: team, placeholder: "Roundtable" });
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? "Rooms now have a button for calls." : "Calls are turned off."));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -37,7 +58,7 @@ export async function teamView(admin) {
     }));
   });
   return [
-    form({ name: "team", verb: "Save" }, [labelled("Name of the team", name)], () => ask("TEAM", { kind: "name", name: name.value }).then(() => "The name is saved.")),
+    namingForm(team),
     form({ name: "meeting", verb: "Save" }, [labelled("Meeting service for calls", url)], saveMeeting),
     element("h3", {}, "One invitation link for many"),
     linkForm(admin),

@@ -1,5 +1,6 @@
 // The views in which an admin makes and revokes incoming webhooks. src/domain/webhook.rs explains their secrets.
 
+import { NameFields, saveRealName } from "../account/user_name.js";
 import { chatUrl } from "../model/chat_url.js";
 import { confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { isArchived, labelOf } from "../model/directory.js";
@@ -32,14 +33,15 @@ function addForm(admin, rooms) {
   const [sender, target] = [field("sender", "alerts"), field("room", "ops")];
   const names = element("datalist", { id: "webhook-rooms" }, ...[...rooms.keys()].map((id) => element("option", { value: labelOf(id) })));
   target.setAttribute("list", names.id);
-  const fields = [labelled("User name of the sender", sender), labelled("Room", target), names];
+  const senderNames = new NameFields(sender);
+  const fields = [labelled("Name of the sender", sender), labelled("Room", target), names];
   return form({ name: "webhook", verb: "Make the webhook", className: "primary" }, fields, async () => {
-    const [name, typed] = [sender, target].map(({ value }) => value.trim().replace(/^[@#]/, "").toLowerCase());
+    const { name, realName } = await senderNames.read();
+    const typed = target.value.trim().replace(/^[@#]/, "").toLowerCase();
     const [{ ids } = { ids: [...rooms.keys()].filter((id) => labelOf(id).toLowerCase() === typed) }] = await resolve("room", [typed]);
     if (ids.length > 1) throw new Error(`Several rooms have this title. Give one of the names ${ids.join(", ")}.`);
     const [room = typed] = ids;
     if (!isName(room)) throw new Error("No room has this title.");
-    if (!isName(name)) throw new Error("A name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
     const made = await newWebhook();
     if (!made) throw new Error("Webhooks need a page with https. `roundtable user add NAME --webhook ROOM` makes them, too.");
     try {
@@ -48,9 +50,10 @@ function addForm(admin, rooms) {
       // The connection may have been lost after the change was made.
       if (!(await all(admin)).some(({ id }) => id === made.id)) throw error;
     }
+    const fault = await saveRealName(admin.ask, { name, realName });
     const address = String(new URL(`hooks/${name}/${made.secret}`, chatUrl()));
     const about = hint("Give it to the tool in place of Slack's address. Keep it secret: it is shown only now.");
-    admin.sheet.show("The new webhook", () => [copyForm(`The address for @${name} in #${labelOf(room)}`, address), about], () => admin.showWebhooks());
+    admin.sheet.show("The new webhook", () => [copyForm(`The address for @${name} in #${labelOf(room)}`, address), about, fault && element("p", { className: "error" }, fault)], () => admin.showWebhooks());
   });
 }
 

@@ -89,7 +89,7 @@ export function parse(line) {
       if (!rest) return { wrong: "/topic needs a text. /topic -delete removes the topic." };
       return { type: "TOPIC", content: { text: rest === "-delete" ? "" : rest } };
     case "nick":
-      return ofUser({ type: "RENAME", content: { name: user } });
+      return rest ? { type: "RENAME", words: rest } : { wrong: "/nick needs a name." };
     case "away":
       return { type: "AWAY", content: { text: rest } };
     case "kick":

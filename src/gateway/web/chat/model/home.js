@@ -14,6 +14,9 @@ const fresh = () => ({
   isKept: false,
   /** Whether a link to a message needs its stamp, because other sites have other indexes. */
   hasStamps: false,
+  /** For an admin: whether somebody else was invited, and whether history was imported. */
+  hasInvited: false,
+  hasImported: false,
   /** Changes with each answer. */
   version: 0,
   /** @type {string} */
@@ -46,6 +49,7 @@ async function load() {
   if (!answer) return;
   const { team, card, saved, groups = {}, meeting = "" } = answer;
   learnTeam(team);
+  Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));

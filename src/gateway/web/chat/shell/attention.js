@@ -3,6 +3,7 @@
 import { warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
 import { wordsOf } from "../messages/commands.js";
+import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { keepForAll, ofAll } from "../model/memory.js";
@@ -47,19 +48,39 @@ function canPageNotify() {
   }
 }
 
+const canNotify = async () => isPossible() && Boolean((await registration) || canPageNotify());
+
+// What the user has to do before this browser can notify. Empty if it can already.
+export async function notificationAdvice() {
+  if (await canNotify()) return [];
+  if (!isSecureContext) return [hint("A browser notifies only for a page with https. Ask your admin for that address.")];
+  if (!matchMedia("(pointer: coarse)").matches) return [hint("This browser offers the page no notifications. Try a window that is not private, or another browser.")];
+  const steps = [
+    "On an iPhone or iPad, tap Share and “Add to Home Screen”. On Android, open the browser’s menu and tap “Install” or “Add to Home screen”.",
+    "Open the chat with its new icon, and log in.",
+    "Tap your name below the rooms, and turn on “Notifications”.",
+  ];
+  return [element("p", {}, "To get notifications on this device, install the chat:"), element("ol", { className: "steps" }, ...steps.map((step) => element("li", {}, step)))];
+}
+
 // `switched()` is called when the user has pressed `button`.
 export async function offerNotifications(button, switched) {
   const show = () => {
     button.ariaPressed = String(isNotifying());
   };
+  const canSwitch = await canNotify();
   button.onclick = async () => {
+    if (!canSwitch) {
+      new Sheet("Notifications").show("Notifications", notificationAdvice);
+      return;
+    }
     keepForAll({ notify: !isNotifying() && (await Notification.requestPermission()) === "granted" });
     if (Notification.permission === "denied") warn("Your browser blocks notifications here. Click the icon beside the address, allow them in the site’s settings, and try again.");
     show();
     switched();
   };
   show();
-  button.hidden = !(isPossible() && ((await registration) || canPageNotify()));
+  button.hidden = false;
 }
 
 export function offerSound(button) {

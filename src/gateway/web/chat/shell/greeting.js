@@ -1,5 +1,6 @@
 // The card above the messages that welcomes a newcomer, and offers rooms to join.
 
+import { drawFirstSteps } from "./first_steps.js";
 import { home } from "../model/home.js";
 import { labelOf, sizeOf } from "../model/directory.js";
 import { $, element, write } from "../widgets/dom.js";
@@ -27,9 +28,11 @@ export function showGreeting() {
   const offered = roster.offered.filter(({ room_id: id }) => !rooms.has(id)).slice(0, OFFERED_MAX);
   const advice = offered.length > 0 ? "Your colleagues talk in these rooms, too." : "Say hello. New rooms of your team appear in the directory.";
   write("greeting-title", `Welcome${home.team && ` to ${isolated(home.team)}`}, ${isolated(nameOf(session.name))}!`);
-  write("greeting-text", people.isRestricted ? "You see the rooms to which you are invited." : advice);
-  $("greeting-all").hidden = people.isRestricted;
+  const hasSteps = drawFirstSteps();
+  write("greeting-text", people.isRestricted ? "You see the rooms to which you are invited." : hasSteps ? "Set up the chat for your team." : advice);
+  $("greeting-all").hidden = people.isRestricted || (hasSteps && offered.length === 0);
   $("greeting-notify").hidden = $("notifications").hidden || $("notifications").ariaPressed === "true";
+  write("greeting-profile", people.accounts.get(session.name)?.display_name ? "Add your photo" : "Add your name and photo");
   $("greeting-profile").hidden = Boolean(home.card.photo);
   const state = JSON.stringify(offered);
   if (state !== shown || !$("greeting-rooms").firstChild) $("greeting-rooms").replaceChildren(...offered.map(offer));

@@ -1,5 +1,6 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
+import { proposal } from "../account/user_name.js";
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
 import { runCommand } from "../messages/bot_commands.js";
@@ -238,7 +239,9 @@ export const mayInvite = (room) =>
 export function showInvitation() {
   const room = chat.present;
   const without = chat.session.hasMembers ? chat.members.of(room) : room.isLocked ? room.invitees : [...room.members];
-  choosePeople({ title: `Invite to ${room.title}`, without, verb: (names) => (names.length > 0 ? "Invite" : ""), use: (names) => invite(room, names) });
+  const inviteNew = async (typed) => new (await import("../admin/admin.js")).Administration(chat.session.name).showInvitation(typed, room);
+  const verb = (names) => (names.length > 0 ? "Invite" : "");
+  choosePeople({ title: `Invite to ${room.title}`, without, verb, use: (names) => invite(room, names), inviteNew: chat.role === "admin" ? inviteNew : undefined });
 }
 
 /** Takes the invitation to the open room back. @param {string} user */
@@ -283,7 +286,8 @@ function obey(line, uploads) {
   if (ofBot) runCommand(ofBot, words, composer);
   if (wrong) warn(wrong);
   if (wish) grant(wish, user, words);
-  if (type) act(chat.session.change(type, ["AWAY", "RENAME"].includes(type) ? undefined : chat.present.id, content));
+  if (type === "RENAME") proposal(words).then((name) => chat.session && act(chat.session.change(type, undefined, { name })));
+  else if (type) act(chat.session.change(type, type === "AWAY" ? undefined : chat.present.id, content));
   if (to) talkTo(to);
   if (!text) return !wrong;
   toEnd();

@@ -61,6 +61,7 @@ function showPlaces(inboxBadge, rooms) {
   write("cluster", teamName());
   $("show-later").hidden = $("send-later").hidden = !home.isKept;
   $("show-inbox").hidden = !roster.isKept;
+  $("get-account").hidden = roster.isKept !== false || session.hasAccount || Boolean(session.password);
   $("show-search").hidden = session.design === "ring";
   $("show-admin").hidden = !roster.isKept || role !== "admin";
   write("inbox-count", inboxBadge);
@@ -72,7 +73,7 @@ function showPlaces(inboxBadge, rooms) {
 
 // The elements that show names or texts of a session, and are filled anew before they are seen again.
 const FILLED = `#room-name, #topic, .typing, #no-writing, #notice, #missing, #me, #my-status, #thread-room, #greeting-title, #greeting-text, #greeting-rooms,
-  #finder-list, #finder-error, #chooser-title, #chooser-note, #chooser-list, #chooser-error, #chooser-go`;
+  #finder-list, #finder-error, #chooser-title, #chooser-note, #chooser-list, #chooser-error, #chooser-go, #chooser-new-text`;
 
 /** Hidden text can still be read by the next person at this computer. */
 export function clearView() {

@@ -1,10 +1,11 @@
 // The list of colleagues, as a dialog in which the user ticks some: to write to them, to invite them, or to make a room with them.
 
 import { showDialog } from "./dialog.js";
-import { $, element, place, walk } from "./dom.js";
+import { $, element, place, walk, write } from "./dom.js";
 import { faceOf } from "./faces.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { isolated } from "../text/text.js";
 
 // More are found by typing.
 const SHOWN_MAX = 200;
@@ -17,6 +18,7 @@ const SHOWN_MAX = 200;
  * @property {string} [note]
  * @property {string[]} [chosen] users that are ticked at first. With this list, the user is offered, too.
  * @property {string[]} [without] users that are not offered
+ * @property {(typed: string) => void} [inviteNew] offers to invite a person who has no account
  */
 
 /** @type {Question} */
@@ -45,7 +47,7 @@ function row(name) {
 /** Shows what is known now, if the dialog is open. */
 export function drawChooser() {
   if (!$("chooser").open) return;
-  const { without = [], chosen, verb } = question;
+  const { without = [], chosen, verb, inviteNew } = question;
   const found = people.find(typed()).filter(({ name }) => (chosen || name !== chat.session.name) && !without.includes(name));
   if (chosen) found.sort((a, b) => chosen.includes(b.name) - chosen.includes(a.name));
   const nodes = found.slice(0, SHOWN_MAX).map((person) => {
@@ -58,9 +60,11 @@ export function drawChooser() {
     return node;
   });
   place($("chooser-list"), nodes);
-  $("chooser-empty").hidden = nodes.length > 0;
+  $("chooser-empty").hidden = nodes.length > 0 || Boolean(inviteNew);
+  $("chooser-new").hidden = !inviteNew;
+  write("chooser-new-text", typed() ? `Invite ${isolated(typed())} to the team` : "Invite somebody new to the team");
   const label = verb([...ticked]);
-  Object.assign($("chooser-go"), { textContent: label || "Choose people", disabled: !label || question.isBusy === true });
+  Object.assign($("chooser-go"), { textContent: label || "Choose people", disabled: !label || question.isBusy === true, hidden: Boolean(inviteNew) && !label && nodes.length === 0 });
 }
 
 async function submit(event) {
@@ -82,13 +86,16 @@ async function submit(event) {
 async function onKey(event) {
   const boxes = () => [...$("chooser-list").querySelectorAll("input")];
   const field = $("chooser-field");
-  walk(event, [field, ...boxes()]);
-  // Enter ticks the first match. In the empty field it submits.
+  walk(event, [field, ...boxes(), ...(question.inviteNew ? [$("chooser-new")] : [])]);
+  // Enter ticks the first match, or invites a new person if nobody matches. In the empty field it submits.
   if (event.key !== "Enter" || event.isComposing || event.target !== field || field.value === "") return;
   event.preventDefault();
   if (boxes().length === 0) await search();
   const [first] = boxes();
-  if (!first) return;
+  if (!first) {
+    if (question.inviteNew && $("chooser").open && people.find(typed()).length === 0) $("chooser-new").click();
+    return;
+  }
   field.value = "";
   if (!first.checked) first.click();
   search();
@@ -102,6 +109,10 @@ export function choosePeople(asked) {
   $("chooser-field").value = $("chooser-error").textContent = "";
   $("chooser-field").oninput = search;
   $("chooser-form").onsubmit = submit;
+  $("chooser-new").onclick = () => {
+    $("chooser").close();
+    asked.inviteNew(typed());
+  };
   $("chooser").onkeydown = onKey;
   showDialog($("chooser"));
   // The keyboard of a phone would hide the list.

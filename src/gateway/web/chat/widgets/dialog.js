@@ -121,8 +121,14 @@ export class Sheet {
   }
 }
 
+/** @type {(text: string) => Child[]} A browser would break a line after the hyphens of a flag such as --connect. */
+const withWholeFlags = (text) => text.split(/((?<= )--[a-z-]+)/).map((part, at) => (at % 2 ? element("span", { className: "flag" }, part) : part)).filter(Boolean);
+
 /** @type {(text: string) => HTMLElement} */
-export const hint = (text) => element("p", { className: "hint" }, text);
+export const hint = (text) => element("p", { className: "hint" }, ...withWholeFlags(text));
+
+/** @type {(text: string) => HTMLElement} A line for a terminal. One click selects all of it. */
+export const command = (text) => element("code", { className: "command" }, ...withWholeFlags(text));
 
 /** @type {(text: string, control: HTMLElement) => HTMLElement} */
 export const labelled = (text, control) => element("label", {}, element("span", {}, text), control);
