@@ -1,15 +1,16 @@
 # The package, and the tests that run before a release.
 
-# The commits of versions 0.1.0 to 0.5.0, and one before 0.2.0 that lacks a type of entry.
+# The commits of versions 0.1.0 to 0.6.0, and one before 0.2.0 that lacks a type of entry.
 FIRST_RELEASE = 07c76bc
 PREVIOUS_RELEASE = e7d39548
 THIRD_RELEASE = db16485d
 FOURTH_RELEASE = f02c3316
 FIFTH_RELEASE = dcf98994
+SIXTH_RELEASE = 23a963bd
 WITHOUT_ERASE = 2a139b9
 
 .PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks webhook-test webhook-memory-test api-test
-.PHONY: deploy-test deploy-check alerts-test https-test
+.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release
 
 ##@ Before a release
 
@@ -33,8 +34,22 @@ upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(W
 	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
 	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
 	@$(MAKE) --no-print-directory upgrade-from-$(THIRD_RELEASE) upgrade-from-$(FOURTH_RELEASE) upgrade-from-$(FIFTH_RELEASE)
+	@$(MAKE) --no-print-directory upgrade-from-$(SIXTH_RELEASE)
 	PREVIOUS='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(OPERATION) -k previous_release
 	OLD_SITES='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(SITES_TEST) -k released_sites
+	@$(MAKE) --no-print-directory release-suites-test
+
+# The release that the next two targets mean, and the targets of its own Makefile that test the API, bots and operation.
+RELEASE = $(SIXTH_RELEASE)
+RELEASE_SUITES = test-api bots-test operation-test
+
+release-suites-test: build ## run the previous release's own tests, unchanged, against this program (the tools of bots-test and operation-test)
+	rm -rf 'target/suites/$(RELEASE)' && mkdir -p 'target/suites/$(RELEASE)' && git archive '$(RELEASE)' | tar -x -C 'target/suites/$(RELEASE)'
+	$(MAKE) --keep-going -C 'target/suites/$(RELEASE)' $(RELEASE_SUITES) BUILD=true PROGRAM="$$(realpath "$(PROGRAM)")" \
+	  UNITTEST='python3 -B "$(CURDIR)/tests/replay/release_suite.py"'
+
+record-release: target/releases/$(RELEASE)/roundtable ## record the answers of the commit RELEASE, for replay-test
+	PROGRAM='$(CURDIR)/$<' $(PYTHON) tests.replay --record
 
 .PRECIOUS: target/releases/%/roundtable
 upgrade-from-%: target/releases/%/roundtable

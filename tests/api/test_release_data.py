@@ -44,12 +44,14 @@ def answer_to(server, question, token):
         with Client(server, question["as"], token, rooms=()) as client:
             return client.ask(question["ask"]["type"], **question["ask"])["content"]
     with contextlib.closing(connect(server)) as connection:
-        connection.request("GET", f"/api/v1/{question['get']}", headers={"Authorization": f"Bearer {token}"})
+        path = f"/api/{question['slack']}" if "slack" in question else f"/api/v1/{question['get']}"
+        connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
         answer = connection.getresponse()
         if answer.status != 200:
             return {"status": answer.status}
         is_json = "json" in answer.getheader("Content-Type")
-        return json.load(answer) if is_json else {"sha256": hashlib.sha256(answer.read()).hexdigest()}
+        body = answer.read()
+        return json.loads(body.replace(server.address.encode(), b"SERVER")) if is_json else {"sha256": hashlib.sha256(body).hexdigest()}
 
 
 def rights_in(client, room):
@@ -125,6 +127,19 @@ class Sample(unittest.TestCase):
                 self.assertEqual(connection.getresponse().status, post["status"], post)
         for timer in expected.get("timers", []):
             self.fire(server, timer, tokens[timer["as"]])
+        for command in expected.get("commands", []):
+            with Client(server, command["bot"], tokens[command["bot"]], rooms=(), accepts=["COMMAND"]) as bot:
+                self.run_command(server, command, tokens[command["as"]], bot)
+        for proven in expected.get("proven", []):
+            [password] = [account["password"] for account in expected["accounts"] if account["name"] == proven["name"]]
+            self.assertEqual(join(server, proven["email"], password), "in")
+
+    def run_command(self, server, command, token, bot):
+        """Uses a stored slash command, which must reach its bot."""
+        with Client(server, command["as"], token, rooms=[command["room"]], accepts=["COMMAND"]) as person:
+            content = {"kind": "run", "name": command["name"], "text": "v1"}
+            person.send(json.dumps({"type": "COMMAND", "message_id": "run", "room_id": command["room"], "content": content}).encode() + b"\n")
+            self.assertEqual(next(notice for notice in map(json.loads, bot.lines) if notice["type"] == "COMMAND")["content"]["text"], "v1")
 
     def fire(self, server, timer, token):
         """Brings a stored timer forward."""
@@ -190,3 +205,14 @@ class Release4(Release3):
 
 class Release5(Release4):
     commit = "dcf98994"
+
+
+class Release6(Release5):
+    commit = "23a963bd"
+
+    def test_a_restored_folder_knows_its_original(self):
+        folder, expected = self.unpack("raft-restored")
+        (folder / "data").rename(folder / "n1")
+        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
+        operation = json.loads(cluster.operate("status", "--format", "json").stdout)["operation"]
+        self.assertTrue(covers(operation, expected["operation"]), operation)

@@ -234,6 +234,12 @@ fn the_folders_of_version_0_5_open_whole() {
     check_release("dcf98994");
 }
 
+#[test]
+#[cfg(feature = "tls")]
+fn the_folders_of_version_0_6_open_whole() {
+    check_release("23a963bd");
+}
+
 fn check_release(commit: &str) {
     for design in ["ring", "sequencer", "raft"] {
         Sample::unpack(&format!("{commit}-{design}")).check("data", &[]);
