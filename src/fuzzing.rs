@@ -238,8 +238,8 @@ pub fn sharing(data: &[u8]) {
 
     let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
     crate::domain::shown_names::check(&text);
-    let marked = crate::domain::mentions::exact::with_marks(&text, &["ann".into()]).ok();
-    let _ = crate::domain::mentions::exact::without_marks(marked.as_deref().unwrap_or(&text));
+    let marked = crate::domain::mentions::exact::with_marks(&text, &["ann"].into());
+    let _ = crate::domain::mentions::exact::without_marks(&marked);
     for name in crate::domain::mentions::mentions(&text) {
         let shown = crate::domain::formatting::unformatted(&text).to_ascii_lowercase();
         assert!(shown.contains(&format!("@{name}")) || !text.is_ascii(), "{name}");

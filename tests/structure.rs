@@ -63,9 +63,7 @@ fn without_tests(path: &Path) -> String {
 
 #[test]
 fn no_file_is_too_long_to_be_read() {
-    for folder in
-        "src lab textbook course tests testkit examples fuzz/fuzz_targets".split(' ')
-    {
+    for folder in "src lab textbook course tests testkit examples fuzz/fuzz_targets".split(' ') {
         for path in files(&root().join(folder)) {
             let text = fs::read_to_string(&path).unwrap();
             let lines = if text.starts_with("// @generated") { 0 } else { text.lines().count() };

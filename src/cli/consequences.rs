@@ -52,6 +52,12 @@ impl Consent {
     fn named(self) -> Self {
         Self { yes: true, ..self }
     }
+
+    /// The same, but a person at a terminal is still asked.
+    #[cfg(feature = "replicated-log")]
+    fn named_by_script(self) -> Self {
+        if has_terminal() { self } else { self.named() }
+    }
 }
 
 /// The consequences of one command, as sentences.

@@ -332,6 +332,7 @@ impl TerminalClient {
             query,
             utc_offset_min,
             typed: true,
+            strict: true,
             ..SearchRequest::default()
         });
         Ok(())

@@ -24,7 +24,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
         findings.extend(report.faults.iter().map(|fault| {
             Finding::trouble(
                 format!("{node} cannot use the chat's settings: {fault}."),
-                "Give the chat what this machine lacks: roundtable settings set NAME VALUE",
+                "Give the chat a value that works: roundtable settings set NAME VALUE",
             )
         }));
         findings.extend(report.mail.iter().flat_map(|it| of_mail(node, it)));

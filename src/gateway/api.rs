@@ -92,6 +92,9 @@ pub(crate) trait Server {
     /// The id that an imported user or room had at Slack.
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String>;
 
+    /// Whether `token` of the account `name` is from before version 0.6. `None` is a JWT.
+    fn is_before_0_6(&self, name: &str, token: Option<TokenId>) -> bool;
+
     /// The ids of the tokens of the account `name`.
     fn token_ids(&self, name: &str) -> Vec<TokenId>;
 
@@ -290,7 +293,7 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
-    let _ = (hooks::text_of(data, &Imported::new()), rooms::parse_change(data));
+    let _ = (hooks::text_of(data, &Imported::new(), false), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     let _ = commands::Reply::parse(data, true);
     #[cfg(feature = "slack")]

@@ -84,6 +84,8 @@ pub(crate) fn web_url(text: &str) -> Result<String, String> {
     let after_ipv6 = authority.find(']').unwrap_or(0);
     let port_at = authority[after_ipv6..].find(':').map_or(authority.len(), |at| after_ipv6 + at);
     let (host, port) = authority.split_at(port_at);
+    // Browsers read an empty port as the default one.
+    let port = if port == ":" { "" } else { port };
     let is_slip = ["http", "https"].contains(&&*host.to_ascii_lowercase()) && !path.is_empty();
     if is_slip || !port.is_empty() && port[1..].parse::<u16>().is_err() {
         return Err(
@@ -221,6 +223,7 @@ mod tests {
         ] {
             assert!(web_url(slip).is_err(), "{slip}");
         }
+        assert_eq!(web_url("https://a.example:").unwrap(), "https://a.example/");
         assert_eq!(web_url("http://[::1]:7001").unwrap(), "http://[::1]:7001/");
         assert!(!web_url("https://key:secret@s3.example.org").unwrap_err().contains("secret"));
         assert_eq!(

@@ -6,7 +6,7 @@
 //!                aws_secret_access_key = …                                            or the CSV file of AWS's console
 //! ```
 //!
-//! Promise: a label, a comment or another value never becomes a part of a secret, and no error quotes the file.
+//! Promise: a known label, a comment or another value never becomes a part of a secret, and no error quotes the file.
 
 use serde_json::Value;
 
@@ -88,26 +88,19 @@ const STORE_FORM: &str = "it must have two lines, the access key and the secret 
     or give AWS's credentials file";
 
 /// The one secret in `text`, such as a password. It is empty if `text` is.
+///
+/// A single line that is no labelled secret is the whole secret, because a generated one can look like `XK_QZ=9fj2`.
 pub(crate) fn secret(text: &str) -> Result<String, String> {
-    if let Some(secret) = only(&labelled(text)?, Field::Secret)? {
-        return Ok(secret);
+    let labelled = labelled(text).and_then(|fields| only(&fields, Field::Secret));
+    match (labelled, &plain_lines(text)[..]) {
+        (Ok(Some(secret)), _) => Ok(secret),
+        (_, [line]) => Ok((*line).into()),
+        (Err(problem), _) => Err(problem),
+        (Ok(None), []) => Ok(String::new()),
+        (Ok(None), lines) => {
+            Err(format!("it has {} lines; it must have the secret alone", lines.len()))
+        }
     }
-    match plain_lines(text)[..] {
-        [] => Ok(String::new()),
-        [line] if is_assignment(line) => Err(
-            "it sets a variable that is empty or names no secret; write the secret alone, or as PASSWORD=\"…\"".into(),
-        ),
-        [line] => Ok(line.into()),
-        ref lines => Err(format!("it has {} lines; it must have the secret alone", lines.len())),
-    }
-}
-
-/// Whether `line` looks like `SMTP_KEY=…` or `PASSWORD=`, and not like a secret with an equals sign, as Base64 has.
-fn is_assignment(line: &str) -> bool {
-    line.trim_start_matches("export ").split_once('=').is_some_and(|(label, _)| {
-        let is_variable = label.chars().all(|c| c.is_ascii_uppercase() || c == '_');
-        is_variable && (label.contains('_') || field_of(label).is_some())
-    })
 }
 
 /// The user and the password in `text`.
@@ -268,13 +261,17 @@ mod tests {
         ] {
             assert_eq!(secret(text).as_deref(), Ok("p: w=1"), "{text}");
         }
-        for whole in ["# 1 fan", "mypassword=1", "[secret]", "password="] {
+        for whole in
+            ["# 1 fan", "mypassword=1", "[secret]", "password=", "XK_QZ=9fj2", "PW=\"9f", "{}"]
+        {
             assert_eq!(secret(whole).as_deref(), Ok(whole));
         }
         for unclear in
             ["SMTP_PASSWORD=", "PASSWORD=\"\"", "export SMTP_KEY=hidden", "SMTP_PASSWORD=\"hidden"]
         {
-            assert!(!secret(unclear).unwrap_err().contains("hidden"), "{unclear}");
+            assert_eq!(secret(unclear).as_deref(), Ok(unclear));
+            let with_user = format!("SMTP_USER=chat\n{unclear}");
+            assert!(!secret(&with_user).unwrap_err().contains("hidden"), "{unclear}");
         }
         assert!(secret("chat\nhidden").unwrap_err().contains("2 lines"));
         assert_eq!(login("user=a\npassword=b"), login("a\nb"));

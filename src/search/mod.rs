@@ -9,6 +9,6 @@ pub(crate) mod index;
 mod query;
 mod words;
 
-pub(crate) use query::Query;
 #[cfg(any(test, fuzzing))]
 pub(crate) use query::check;
+pub(crate) use query::{Query, Reading};

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   tea "green leaves" from:bob in:lobby after:2026-01-31
-//!    │         │       └─ filters. One without a value is left out. An invalid one is refused if a person
-//!    │         │          has typed it, and counts as words for a program
+//!    │         │       └─ filters. One without a value is left out. An invalid one counts as words,
+//!    │         │          unless the request is strict
 //!    │         └─ these whole words, in this order
 //!    └─ a word that begins so
 //! ```
@@ -33,6 +33,17 @@ const JOINED_MAX: usize = 3;
 
 /// The most words of a display name or a title that has no quotes.
 const NAME_WORDS_MAX: usize = 4;
+
+/// How a query is read. Each way includes the one before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Reading {
+    /// A program has written the query.
+    Exact,
+    /// A person has typed it, so a name may have several words.
+    Typed,
+    /// An invalid filter is refused.
+    Strict,
+}
 
 /// Why a query is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -102,15 +113,15 @@ impl Query {
     /// The query in a chat without titles and display names.
     #[cfg(any(test, fuzzing))]
     pub(crate) fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
-        Self::resolve(text, user, utc_offset_min, false, &|_, _| Vec::new())
+        Self::resolve(text, user, utc_offset_min, Reading::Exact, &|_, _| Vec::new())
     }
 
-    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC. `is_typed` is false for a program.
+    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
     pub(crate) fn resolve(
         text: &str,
         user: &str,
         utc_offset_min: i32,
-        is_typed: bool,
+        reading: Reading,
         ids_of: Resolver,
     ) -> Result<Self, QueryFault> {
         if text.chars().count() > CHARS_MAX {
@@ -121,6 +132,7 @@ impl Query {
             .and_then(|minutes| Offset::from_seconds(minutes * 60).ok())
             .ok_or(QueryFault::NoTimeZone)?;
         let mut query = Self::default();
+        let (is_typed, is_strict) = (reading >= Reading::Typed, reading == Reading::Strict);
         // Phones type curly quotes. A quote that is not closed reaches to the end.
         let mut parts = text.split(['"', '“', '”', '„']);
         while let Some(part) = parts.next() {
@@ -130,9 +142,9 @@ impl Query {
                     terms.split_at(if is_typed { words_of_name(terms, ids_of) } else { 1 });
                 let term = taken.join(" ");
                 let small = term.to_ascii_lowercase();
-                let is_slip = is_typed && names_no_room(&small, ids_of);
+                let is_slip = is_strict && names_no_room(&small, ids_of);
                 if is_slip || query.add_filter(&small, user, offset, ids_of).is_none() {
-                    fault_of_filter(&term).filter(|_| is_typed).map_or(Ok(()), Err)?;
+                    fault_of_filter(&term).filter(|_| is_strict).map_or(Ok(()), Err)?;
                     query.add_phrase(&term, true);
                 }
                 terms = rest;
@@ -143,7 +155,7 @@ impl Query {
             let is_name = ["from:", "from:@", "@", "in:", "in:#", "in:@", "#"].contains(&&*key);
             let term = key + &quoted.to_ascii_lowercase();
             if !is_name || query.add_filter(&term, user, offset, ids_of).is_none() {
-                fault_of_filter(&term).filter(|_| is_typed && is_name).map_or(Ok(()), Err)?;
+                fault_of_filter(&term).filter(|_| is_strict && is_name).map_or(Ok(()), Err)?;
                 query.add_phrase(quoted, false);
             }
         }
@@ -419,7 +431,7 @@ mod tests {
         let ids_of = |_, name: &str| {
             Vec::from_iter(name.eq_ignore_ascii_case("anna berg").then(|| "aberg".into()))
         };
-        let typed = |text| Query::resolve(text, "alice", 0, true, &ids_of);
+        let typed = |text| Query::resolve(text, "alice", 0, Reading::Strict, &ids_of);
         assert_eq!(typed("from:Anna Berg budget"), Query::parse("from:aberg budget", "alice", 0));
         for text in [
             "after:yesterday",
@@ -432,6 +444,8 @@ mod tests {
             "in:\"No Room\"",
         ] {
             assert!(matches!(typed(text), Err(QueryFault::Filter(_))), "{text}");
+            let lenient = Query::resolve(text, "alice", 0, Reading::Typed, &ids_of);
+            assert_eq!(lenient, Query::parse(text, "alice", 0), "{text}");
         }
         assert!(typed("\"after:yesterday\" #12 note:this").is_ok());
     }

@@ -74,15 +74,22 @@ class Bots(unittest.TestCase):
             (("GET", "rooms/board"), (404, "NOT_FOUND")),
             (("PUT", "rooms/board/members/careful"), (404, "NOT_FOUND")),
             (("PUT", "rooms/hall/members/nobody"), (404, "UNKNOWN_USER")),
-            (("POST", "rooms/hall/messages?thread=999999", "reply"), (404, "NOT_FOUND")),
-            (("POST", "rooms/hall/files?name=a&thread=999999", "reply"), (404, "NOT_FOUND")),
-            (("PATCH", "rooms/hall", '{"topic": "tea"}'), (400, "INVALID_FIELD")),
             (("POST", "rooms", '{"title": "Hush", "is_private": true}'), (400, "INVALID_FIELD")),
         ]:
             self.assertEqual(bot.refusal(one, *request), refusal, request)
         self.cluster.operate("user", "role", "careful", "admin")
         self.assertEqual(bot.refusal(two, "PUT", "rooms/board/membership"), (403, "INVITE_NEEDED"))
         self.assertEqual(bot.texts(one, "hall"), [])
+
+    def test_unknown_threads_and_fields_are_no_error(self):
+        bot, server = Bot(self.cluster, "lenient"), self.cluster.servers[0]
+        room = bot.ask(server, "POST", "rooms", '{"title": "Porch", "private": true, "is_private": true, "privacy_note": "staff"}')[1]["name"]
+        self.assertEqual(bot.ask(server, "PATCH", f"rooms/{room}", '{"topic": "tea", "privacy_note": "all"}')[0], 204)
+        self.assertTrue(bot.ask(server, "GET", f"rooms/{room}")[1]["private"])
+        for path in ("messages?thread=999999", "files?name=a&text=reply&thread=999999"):
+            index = bot.ask(server, "POST", f"rooms/{room}/{path}", "reply")[1]["id"]
+            message = bot.ask(server, "GET", f"rooms/{room}/messages/{index}")[1]
+            self.assertEqual((message["thread"], message["text"].startswith("reply")), (None, True))
 
     def test_a_command_reaches_one_stream_and_its_person_learns_the_outcome(self):
         bot, other, mika = Bot(self.cluster, "shipper"), Bot(self.cluster, "other"), self.mika("dock")

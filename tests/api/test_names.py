@@ -77,6 +77,7 @@ class Names(unittest.TestCase):
         self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["hr"])
         self.assertEqual([pipe("fresh"), pipe("fresh"), pipe("Team Room", "guest"), pipe("Team Room")], [(0, True), (0, False)] * 2)
         self.assertEqual([pipe("ci.prod"), pipe("2027"), pipe("Release notes")], [(0, True)] * 3)
+        self.assertEqual(pipe("lobby"), (0, False))
         self.assertIn("makes a public room", self.cluster.operate("user", "add", "hook", "--webhook", "ops").stderr)
         self.assertIn("No record names", self.cluster.operate("audit", "Layofs Q1").stderr)
 
@@ -129,7 +130,9 @@ class Names(unittest.TestCase):
 
         index = post("plans", text="@max power supply failed", mentions=["max"])[1]["id"]
         self.assertEqual([[item["index"] for item in self.ask(bot, "INBOX")["content"]["items"]] for bot in (meant, other)], [[index], []])
-        self.assertEqual(post("plans", text="hello", mentions=["max"])[0], 400)
+        for stale in (["max"], ["Max Power", 7], "max"):
+            greeting = post("plans", text="hello", mentions=stale)[1]["id"]
+            self.assertEqual(self.mika.ask(self.server, "GET", f"rooms/plans/messages/{greeting}")[1]["mentions"], [])
         self.assertEqual(self.mika.ask(self.server, "PUT", f"rooms/plans/messages/{index}/reactions/thinking_face")[0], 204)
         self.assertEqual(self.mika.ask(self.server, "GET", f"rooms/plans/messages/{index}")[1]["reactions"][0]["emoji"], "🤔")
         room = self.make("board", "Board", private=True)

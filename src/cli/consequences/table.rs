@@ -85,6 +85,7 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
 
 #[cfg(feature = "replicated-log")]
 fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
+    use super::take_over::Evidence;
     use crate::cli::backups::BackupsCommand as B;
     match command {
         B::List { .. } | B::Try { .. } => HARMLESS,
@@ -101,8 +102,13 @@ fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
         }
         B::TakeOver { chat, consent, connect } => {
             let servers = Servers::find(connect)?;
-            let (plan, is_gone) = super::take_over::plan(*chat, connect)?;
-            Ok(Some((plan, if is_gone { consent.named() } else { *consent }, servers)))
+            let (plan, evidence) = super::take_over::plan(*chat, connect)?;
+            let consent = match evidence {
+                Evidence::IsGone => consent.named(),
+                Evidence::Unknown => consent.named_by_script(),
+                Evidence::MayRun => *consent,
+            };
+            Ok(Some((plan, consent, servers)))
         }
     }
 }
@@ -132,8 +138,9 @@ fn of_site(crate::cli::site::SiteArgs { action, connect }: &crate::cli::site::Si
         }
         // `--lost` is the consent of a script. A person is asked, because this cannot be undone.
         Action::Remove { name, lost: true, consent } => {
-            let consent = if super::has_terminal() { *consent } else { consent.named() };
-            planned(connect, consent, |servers| sites::of_lost_site(name, servers))
+            planned(connect, consent.named_by_script(), |servers| {
+                sites::of_lost_site(name, servers)
+            })
         }
         Action::Resume { to, consent } => {
             planned(connect, *consent, |servers| sites::of_resuming(to, servers))

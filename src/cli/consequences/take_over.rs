@@ -46,11 +46,20 @@ pub(in crate::cli) fn waiting_settings(statuses: &[ClusterStatus], original: Clu
     waiting.collect()
 }
 
-/// Returns the plan, and whether there is evidence that `chat` is gone.
+/// What the servers know about the chat that is taken over.
+#[derive(Clone, Copy)]
+pub(super) enum Evidence {
+    IsGone,
+    Unknown,
+    /// It has made a backup since the restore.
+    MayRun,
+}
+
+/// Returns the plan, and what is known about `chat`.
 pub(super) fn plan(
     chat: Option<ClusterId>,
     connect: &ConnectArgs,
-) -> Result<(Plan, bool), StartError> {
+) -> Result<(Plan, Evidence), StartError> {
     let servers = Servers::find(connect)?;
     let statuses: Vec<_> = servers_of_chat(&servers, named_cluster(connect))?
         .into_iter()
@@ -74,7 +83,7 @@ pub(super) fn plan(
     if taken.is_empty() {
         return Ok((
             Plan::blocked(format!("this chat has nothing to take over from {name}")),
-            true,
+            Evidence::IsGone,
         ));
     }
     plan.lose(format!("This chat takes over from {name}: {}.", taken.join("; ")));
@@ -82,13 +91,13 @@ pub(super) fn plan(
         plan.lose(format!(
             "No server knows the addresses of {name}, so check yourself that it is gone."
         ));
-        return Ok((plan, false));
+        return Ok((plan, Evidence::Unknown));
     };
     let newer = backups_ms.iter().filter(|ms| **ms > original.restored_ms).count() as u64;
     if newer > 0 {
         plan.lose(format!("Since the restore, {name} has made {}. It may still run, and this chat lacks its later messages.", counted(newer, "backup")));
     }
-    Ok((plan, newer == 0))
+    Ok((plan, if newer == 0 { Evidence::IsGone } else { Evidence::MayRun }))
 }
 
 /// What would pass from `chat` to the chat with these `statuses`.

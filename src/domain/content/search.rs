@@ -19,6 +19,9 @@ pub struct SearchRequest {
     /// Whether a person has typed the query. Then `in:` means a title rather than an id.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) typed: bool,
+    /// With `typed`: whether an invalid filter is refused. Otherwise it counts as words.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) strict: bool,
     /// Whether to leave out the private rooms that the user may read only as an admin.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) as_member: bool,

@@ -37,23 +37,24 @@ pub(crate) fn without_marks(text: &str) -> Option<String> {
     (plain != text).then_some(plain)
 }
 
-/// `text` in which each mention of one of `names` is exact. The error is a name that `text` does not mention.
+/// `text` in which each mention of one of `names` is exact.
 #[cfg(all(feature = "replicated-log", feature = "web"))]
-pub(crate) fn with_marks<'a>(text: &str, names: &'a [String]) -> Result<String, &'a String> {
+pub(crate) fn with_marks(text: &str, names: &std::collections::BTreeSet<&str>) -> String {
     use crate::domain::markup::{AtomKind, atoms};
-    let mut missing: Vec<&String> = names.iter().collect();
+    if names.is_empty() {
+        return text.into();
+    }
     let (mut marked, mut done) = (String::with_capacity(text.len()), 0);
-    for atom in atoms(text, |typed| names.iter().any(|name| name == typed)) {
+    for atom in atoms(text, |typed| names.contains(typed)) {
         // A user name has no capital, so `@Max Power` beside `@max` stays a display name.
         let typed = text[atom.whole.clone()].trim_start_matches(['@', '＠']);
-        if atom.kind == AtomKind::Name && names.iter().any(|name| name == typed) {
-            missing.retain(|name| *name != typed);
+        if atom.kind == AtomKind::Name && names.contains(typed) {
             marked.push_str(&text[done..atom.whole.end]);
             marked.push(END);
             done = atom.whole.end;
         }
     }
-    missing.first().map_or(Ok(marked + &text[done..]), |name| Err(*name))
+    marked + &text[done..]
 }
 
 #[cfg(test)]
@@ -63,12 +64,9 @@ mod tests {
     #[test]
     #[cfg(all(feature = "replicated-log", feature = "web"))]
     fn a_listed_name_leaves_a_display_name_alone() {
-        let names = ["max".to_string()];
-        assert_eq!(
-            with_marks("@max, ask @Max Power", &names).unwrap(),
-            "@max\u{200a}, ask @Max Power"
-        );
-        assert_eq!(with_marks("@Max Power, `@max`", &names), Err(&names[0]));
+        let names = ["max"].into();
+        assert_eq!(with_marks("@max, ask @Max Power", &names), "@max\u{200a}, ask @Max Power");
+        assert_eq!(with_marks("@Max Power, `@max`", &names), "@Max Power, `@max`");
     }
 
     #[test]

@@ -181,6 +181,9 @@ pub enum Kind {
     /// An entry of the log: the entries after it follow the rules of version 0.6.
     #[strum(serialize = "RULES_0_6")]
     Rules0_6,
+    /// The same for version 0.7.
+    #[strum(serialize = "RULES_0_7")]
+    Rules0_7,
     /// An account asks what has happened in its rooms after an index; the answer; and the notice that there is more.
     Events,
     /// An account stores how far its bot has handled these events.
@@ -358,6 +361,7 @@ impl Kind {
             T::Upgrade => INTERNAL.since(4),
             T::Migrate => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(5),
             T::Rules0_6 => INTERNAL.since(6),
+            T::Rules0_7 => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(7),
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => INTERNAL,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,

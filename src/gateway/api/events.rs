@@ -8,6 +8,7 @@
 //!
 //! The id of an event has the [`Positions`] of the stream, so any server resumes from it without gap or repeat. The stream follows the
 //! account's memberships, unless it lists rooms. Its session joins the listed rooms.
+//! A token from before version 0.6 gets only its conversations, unless it asks for more: its program may take each message as an order.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -37,7 +38,7 @@ const BEAT_EVERY: Duration = Duration::from_secs(5);
 struct Stream<'a> {
     conn: &'a TCPConnection,
     positions: Positions,
-    /// Whether the request has listed the rooms.
+    /// Whether the stream follows a list of rooms, which may be empty.
     has_list: bool,
     /// Otherwise: the account's rooms, from the first page on.
     memberships: Option<BTreeSet<String>>,
@@ -199,6 +200,13 @@ fn listed_rooms(bot: &mut Bot, list: &str) -> Result<Vec<String>, ApiError> {
 
 pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     let (head, list) = (call.head, call.text("rooms")?);
+    let memberships = match call.text("memberships")?.as_deref() {
+        None | Some("") => None,
+        Some("false") => Some(false),
+        Some("true") if list.is_none() => Some(true),
+        Some("true") => return Err(ApiError::invalid("give either rooms or memberships=true")),
+        Some(_) => return Err(ApiError::invalid("memberships must be true or false")),
+    };
     let last = head.header("last-event-id").filter(|id| !id.is_empty()).map(String::from);
     let last = last.or(call.text("after")?);
     let mut bot = call.bot()?;
@@ -212,7 +220,8 @@ pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     let log = log.ok_or_else(|| ApiError::new("NOT_READY", "this server is catching up"))?;
     let (mut positions, is_restored) = last.resume(rooms, &log)?;
     positions.stamp = Some((log.cluster, log.time_ms));
-    let (conn, has_list, is_chunked) = (bot.client.conn, list.is_some(), head.is_new);
+    let has_list = list.is_some() || !memberships.unwrap_or_else(|| !bot.is_before_0_6());
+    let (conn, is_chunked) = (bot.client.conn, head.is_new);
     let written_at = Instant::now();
     let mut stream =
         Stream { conn, positions, has_list, memberships: None, is_chunked, written_at };

@@ -51,7 +51,6 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let name = name.ok_or_else(|| ApiError::invalid("the parameter name is missing"))?;
     let (room, most) = (bot.place(room)?, bot.client.facts().file_bytes_max);
     bot.must_know(&room)?;
-    thread.map_or(Ok(()), |root| bot.must_have_thread(&room, root))?;
     let thread = thread.map(|root| (root, false));
     let (mut spooled, size) = match call.head.length {
         Length::Absent => (None, 0),

@@ -83,24 +83,31 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
 
 /// The message in `body`, with the names of imported people and rooms. No server is asked while a body is parsed, so that may happen twice.
 fn text_with_names(bot: &Bot, body: Vec<u8>) -> Result<String, ApiError> {
-    let parse = |imported| bot.client.seats.parse(&body, |body| text_of(body, &imported));
+    let is_before_0_6 = bot.is_before_0_6();
+    let parse =
+        |imported| bot.client.seats.parse(&body, |body| text_of(body, &imported, is_before_0_6));
     let (text, ids) = parse(Imported::new())?;
     let imported = if ids.is_empty() { Imported::new() } else { bot.client.server.imported(ids) };
     if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
 }
 
 /// The message in `body`, and the ids in it that `imported` lacks. Its media type is ignored: `curl -d` calls JSON a form.
+/// For a webhook from before version 0.6, `link_names` is an unknown field.
 pub(super) fn text_of(
     body: &[u8],
     imported: &Imported,
+    is_before_0_6: bool,
 ) -> Result<(String, BTreeSet<SlackId>), ApiError> {
     let body = decode(body).unwrap_or_else(|_| loose::text(body));
     // Scripts do not always encode their form.
     let unencoded = parse(body.strip_prefix("payload=").or_else(|| part(&body)).unwrap_or(&body));
-    let payload = unencoded.or_else(|error| {
+    let mut payload = unencoded.or_else(|error| {
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
         parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
     })?;
+    if let Some(fields) = payload.as_object_mut().filter(|_| is_before_0_6) {
+        fields.remove("link_names");
+    }
     let (text, ids) = slack_text::of_webhook(&payload, imported);
     if text.trim().is_empty() {
         return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
@@ -131,7 +138,7 @@ mod tests {
     use super::*;
 
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
-        Ok(super::text_of(body, &Imported::new())?.0)
+        Ok(super::text_of(body, &Imported::new(), false)?.0)
     }
     use crate::input::text::tests::as_saved;
 

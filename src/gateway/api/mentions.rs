@@ -2,37 +2,22 @@
 
 use serde_json::Value;
 
-use super::ApiError;
 use super::bot::{Bot, content_of};
 use crate::domain::content::reach::{Missed, Reach, ReachRequest};
 use crate::domain::ids::Name;
 use crate::domain::mentions::exact::with_marks;
 use crate::gateway::web::response::Response;
 
-/// The most names in the field `mentions`.
-const NAMES_MAX: usize = 200;
 /// The longest value of the header, in bytes.
 const HEADER_BYTES_MAX: usize = 2000;
 
 /// `text` in which the mentions of the `listed` users and groups are exact. `listed` is the field `mentions` of a body.
-pub(super) fn exact(text: &str, listed: &Value) -> Result<String, ApiError> {
-    if listed.is_null() {
-        return Ok(text.into());
-    }
-    let plain = |name: &Value| {
-        let name = name.as_str()?;
-        Some(name.strip_prefix('@').unwrap_or(name).to_string()).filter(|name| Name::is_valid(name))
-    };
-    let names = listed.as_array().filter(|names| names.len() <= NAMES_MAX);
-    let names: Vec<String> =
-        names.and_then(|names| names.iter().map(plain).collect()).ok_or_else(|| {
-            ApiError::invalid(format!(
-                "mentions must be a list of at most {NAMES_MAX} user names or group names, in small letters; display names do not count"
-            ))
-        })?;
-    with_marks(text, &names).map_err(|name| {
-        ApiError::invalid(format!("mentions lists {name:?}, but the text does not mention it; write @{name} in small letters, outside of code and links"))
-    })
+///
+/// Anything else in that field is ignored: a program may send a fetched message back with a new text and the former `mentions`.
+pub(super) fn exact(text: &str, listed: &Value) -> String {
+    let names = listed.as_array().into_iter().flatten().filter_map(Value::as_str);
+    let names = names.map(|name| name.strip_prefix('@').unwrap_or(name));
+    with_marks(text, &names.filter(|name| Name::is_valid(name)).collect())
 }
 
 impl Bot<'_, '_> {

@@ -6,8 +6,7 @@ use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_single, number_of};
 use super::mentions;
 use super::{Answer, ApiError, json};
-use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{Deletion, Edit, React, ThreadRequest};
+use crate::domain::content::{Deletion, Edit, React};
 use crate::domain::emoji::{UNKNOWN, as_reaction};
 use crate::domain::keyed_id::{KEY_IN_USE, KeyedId};
 use crate::domain::{ChatText, Index, Kind, Message};
@@ -51,7 +50,7 @@ impl Draft {
         let in_room = body["in_room"].as_bool().or(body["in_room"].is_null().then_some(false));
         let in_room = in_room.ok_or_else(|| ApiError::invalid("in_room must be a boolean"))?;
         Ok(Self {
-            text: mentions::exact(text, &body["mentions"])?,
+            text: mentions::exact(text, &body["mentions"]),
             thread: thread.transpose()?,
             in_room,
         })
@@ -131,18 +130,6 @@ impl Bot<'_, '_> {
         }
     }
 
-    /// Refuses a reply that would become an ordinary message, because `room` has no message `root`.
-    pub(super) fn must_have_thread(&mut self, room: &str, root: Index) -> Result<(), ApiError> {
-        let asked = ThreadRequest { index: root, after: Some(NUMBER_MAX - 1) };
-        let answer = self.ask(Message::of(Kind::Thread, "").in_room(room).with_content(&asked));
-        answer.map(drop).map_err(|error| match error.code() {
-            "NOT_FOUND" => self.must_know(room).err().unwrap_or_else(|| {
-                ApiError::new("NOT_FOUND", "the room has no message with the id in thread")
-            }),
-            _ => error,
-        })
-    }
-
     /// The request that deletes the message with this index and id.
     pub(super) fn deletion(room: &str, index: Index, message_id: String) -> Message {
         let deletion = Deletion { target: message_id, session: None, index: Some(index) };
@@ -155,7 +142,6 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (mut bot, draft) = draft_of(call)?;
     let room = bot.place(room)?;
     let thread = draft.thread.or(thread);
-    thread.map_or(Ok(()), |root| bot.must_have_thread(&room, root))?;
     let content = content(&draft.text, thread.map(|root| (root, draft.in_room)), &[]);
     let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
     let index = bot.post(&room, &content, key)?;

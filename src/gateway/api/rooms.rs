@@ -97,19 +97,16 @@ pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
     let Value::Object(mut fields) = body else {
         return Err(ApiError::invalid("the body must be an object"));
     };
-    // Other unknown fields are ignored, as in each release. This slip would leave a room public.
-    let means_private = |name: &&String| {
-        *name != "private"
-            && (name.to_lowercase().contains("priv") || strsim::osa_distance(name, "private") <= 2)
+    // Other unknown fields are ignored, as in each release. This slip would leave a room public, and report success.
+    let asks_for_private = |(name, value): &(&String, &Value)| {
+        (name.to_lowercase().contains("priv") || strsim::osa_distance(name, "private") <= 2)
+            && (**value == true || **value == 1 || **value == "true" || **value == "private")
     };
-    if let Some(name) = fields.keys().find(means_private) {
+    let lacks_private = fields.get("private").is_none_or(Value::is_null);
+    if let Some((name, _)) = fields.iter().find(asks_for_private).filter(|_| lacks_private) {
         return Err(ApiError::invalid(format!("there is no field {name:?}; use private")));
     }
-    let is_empty = fields.is_empty();
     fields.retain(|name, _| FIELDS.contains(&&**name));
-    if fields.is_empty() && !is_empty {
-        return Err(ApiError::invalid(format!("the body has none of {}", FIELDS.join(", "))));
-    }
     serde_json::from_value(fields.into()).map_err(|_| {
         ApiError::invalid(
             "title and description are strings; private, archived and default are booleans",

@@ -76,6 +76,7 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Upgrade
         | T::Migrate
         | T::Rules0_6
+        | T::Rules0_7
         | T::Events
         | T::Delivered
         | T::Site

@@ -7,7 +7,7 @@ use super::firing::is_fired;
 use super::messages::Conversion;
 use super::messages::dropped::needs_of_dropping;
 use super::store::{MessageStore, Read};
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
 use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::mentions::HERE;
 use crate::domain::raft_content::Erase;
@@ -177,6 +177,7 @@ impl ReplicatedStorage {
             T::Upgrade => self.once(entry, |state, _| state.upgrade(V0_4)),
             T::Migrate => self.once(entry, |state, _| state.upgrade(V0_5)),
             T::Rules0_6 => self.once(entry, |state, _| state.upgrade(V0_6)),
+            T::Rules0_7 => self.once(entry, |state, _| state.upgrade(V0_7)),
             // Entries about who is online, the members of the cluster, and other sites.
             T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.

@@ -44,7 +44,7 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
-use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6};
+use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7};
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -54,7 +54,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 9;
+const VERSION: u32 = 10;
+/// The version that is written between a `RULES_0_6` and a `RULES_0_7`. Version 0.6 of the program reads it.
+const VERSION_OF_0_6: u32 = 9;
 /// The version that is written between a MIGRATE and a `RULES_0_6`. Version 0.5 of the program reads it.
 const VERSION_OF_0_5: u32 = 8;
 /// The version that a [site](super::sites) writes before a MIGRATE. Version 0.4 of the program reads it.
@@ -258,7 +260,8 @@ impl ReplicatedStorage {
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.now.has_rules(V0_6) => VERSION,
+                Some(_) if self.now.has_rules(V0_7) => VERSION,
+                Some(_) if self.now.has_rules(V0_6) => VERSION_OF_0_6,
                 Some(_) if self.now.has_rules(V0_5) => VERSION_OF_0_5,
                 Some(_) if !self.sites.is_empty() => VERSION_WITH_LISTS,
                 Some(_) if self.now.has_rules(V0_4) => VERSION_WITHOUT_SITES,
@@ -362,7 +365,8 @@ impl ReplicatedStorage {
             return Err(lines.fault(reason));
         }
         let rules = match head.version {
-            VERSION => V0_6,
+            VERSION => V0_7,
+            VERSION_OF_0_6 => V0_6,
             VERSION_OF_0_5 => V0_5,
             VERSION_WITH_LISTS | VERSION_WITHOUT_SITES => V0_4,
             _ => V0_2,

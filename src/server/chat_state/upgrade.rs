@@ -1,4 +1,4 @@
-//! UPGRADE, MIGRATE and `RULES_0_6`: the entries from which on the rules of versions 0.4, 0.5 and 0.6 apply.
+//! UPGRADE, MIGRATE, `RULES_0_6` and `RULES_0_7`: the entries from which on the rules of versions 0.4 to 0.7 apply.
 //!
 //! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
 //! [removed account](super::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
@@ -14,8 +14,11 @@
 //! the people whom a scheduled message has missed, the orders and renewals of [certificates](super::certificates), the
 //! [retention](super::retention) that moves with a room, the readings of sites, a KICK that crosses the closing of its room, the return of a first site from a backup that is older than its links,
 //! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
+//!
+//! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
+//! [tokens from before 0.6](super::accounts::before_0_6).
 
-use self::RulesVersion::{V0_4, V0_5, V0_6};
+use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};
 use super::imports::item_of;
 use super::messages::revisions::goes_to_room;
 use super::people::accounts::AccountEntry;
@@ -35,6 +38,8 @@ pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
 pub(crate) const MIGRATE_SINCE: Release = Release(0, 5);
 /// The first release that knows `RULES_0_6`.
 pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
+/// The first release that knows `RULES_0_7`.
+pub(crate) const RULES_0_7_SINCE: Release = Release(0, 7);
 
 /// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,6 +51,7 @@ pub(crate) enum RulesVersion {
     V0_4,
     V0_5,
     V0_6,
+    V0_7,
 }
 
 impl RulesVersion {
@@ -56,6 +62,7 @@ impl RulesVersion {
             V0_4 => Some(Kind::Upgrade),
             V0_5 => Some(Kind::Migrate),
             V0_6 => Some(Kind::Rules0_6),
+            V0_7 => Some(Kind::Rules0_7),
         }
     }
 }
@@ -72,6 +79,7 @@ impl Overview<'_> {
             && (self.0.now.has_rules(V0_4)
                 || changes_members
                 || has_names()
+                || makes_token(entry)
                 || self.needs_upgrade(entry))
     }
 
@@ -83,6 +91,7 @@ impl Overview<'_> {
             Kind::Team => matches!(entry.content.parse(), Ok(TeamChange::Command { .. })),
             Kind::Import => item_of(entry).is_some_and(|item| item.slack_id().is_some()),
             Kind::Read => !self.0.sites.is_empty(),
+            Kind::Account if makes_token(entry) => true,
             Kind::Room | Kind::Account => !self.0.sites.is_empty() && makes_private(entry),
             Kind::Site => super::sites::needs_rules_0_6(&self.0.sites, entry),
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
@@ -90,6 +99,11 @@ impl Overview<'_> {
             }
             _ => false,
         }
+    }
+
+    /// Whether a `RULES_0_7` should take the place of a `RULES_0_6`. Without it, version 0.6 can still read the data.
+    pub(crate) fn prefers_rules_0_7(self) -> bool {
+        self.0.people.has_programs()
     }
 
     /// Whether an UPGRADE should precede `entry`.
@@ -115,6 +129,12 @@ impl Overview<'_> {
             _ => KeyedId::parse(&entry.message_id).is_some(),
         }
     }
+}
+
+/// Whether `entry` makes a token or a webhook. A new one must not count as one from before version 0.6.
+fn makes_token(entry: &Message) -> bool {
+    entry.kind() == Kind::Account
+        && matches!(entry.content.parse(), Ok(AccountContent::Token { .. }))
 }
 
 /// Whether the ROOM or ACCOUNT `entry` makes an existing room private.
@@ -144,9 +164,12 @@ impl Now {
 impl ReplicatedStorage {
     /// Applies the entry with which the rules of `version` begin.
     pub(super) fn upgrade(&mut self, version: RulesVersion) -> Effect {
-        let lacks_migration = version == V0_6 && !self.now.has_rules(V0_5);
+        let lacks_migration = version >= V0_6 && !self.now.has_rules(V0_5);
         if self.now.has_rules(version) || lacks_migration {
             return Effect::Duplicate;
+        }
+        if version == V0_7 && !self.now.has_rules(V0_6) {
+            self.people.record_tokens_before_0_6();
         }
         self.now.rules = version;
         self.people.advance(self.now);

@@ -12,7 +12,9 @@ use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE, UPGRADE_SINCE};
+use crate::server::chat_state::upgrade::{
+    MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, UPGRADE_SINCE,
+};
 use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::replicated_log::blocks::STORE_SINCE;
@@ -88,8 +90,13 @@ impl Appender<'_> {
         } else {
             (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
         };
-        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE))
-            .then_some((Kind::Rules0_6, "0.6"));
+        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE)).then(|| {
+            if state.prefers_rules_0_7() && all_run(RULES_0_7_SINCE) {
+                (Kind::Rules0_7, "0.7")
+            } else {
+                (Kind::Rules0_6, "0.6")
+            }
+        });
         let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
         let upgrades: Vec<_> = earlier
             .into_iter()

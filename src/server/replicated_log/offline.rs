@@ -282,7 +282,7 @@ impl OfflineLog {
             Kind::Members if record.seq.is_none() => {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
             }
-            Kind::Upgrade | Kind::Migrate | Kind::Rules0_6 => record.seq.is_none(),
+            Kind::Upgrade | Kind::Migrate | Kind::Rules0_6 | Kind::Rules0_7 => record.seq.is_none(),
             _ => false,
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));

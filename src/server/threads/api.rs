@@ -107,6 +107,12 @@ impl Server for ApiLink<'_> {
         })
     }
 
+    fn is_before_0_6(&self, name: &str, token: Option<TokenId>) -> bool {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            node.log_engine().is_some_and(|engine| engine.storage.people.is_before_0_6(name, token))
+        })
+    }
+
     fn token_ids(&self, name: &str) -> Vec<TokenId> {
         let status = self.shell.step_in_turn(self.conn, |node, _| {
             Some(node.log_engine()?.storage.account(name)?.status(name))

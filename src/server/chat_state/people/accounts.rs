@@ -31,6 +31,7 @@ use crate::server::chat_state::Denial;
 use crate::server::chat_state::mail::Mailbox;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
+pub(crate) mod before_0_6;
 mod changes;
 pub(crate) mod factor;
 pub(crate) mod logins;
@@ -92,6 +93,9 @@ pub struct Account {
     /// How far its bot has handled the events of Socket Mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) delivery: Option<Box<Delivery>>,
+    /// Present if programs could use it [before version 0.6](before_0_6): the tokens that it had then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tokens_before_0_6: Option<Box<[TokenId]>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -174,6 +178,7 @@ impl Account {
             came_as_bot: false,
             has_moved: false,
             delivery: None,
+            tokens_before_0_6: None,
         }
     }
 

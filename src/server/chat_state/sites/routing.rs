@@ -178,7 +178,8 @@ impl Router<'_> {
             T::Noop | T::Forget | T::Erase | T::Upgrade | T::Migrate | T::Members | T::Site => {
                 Route::Local
             }
-            T::Certificate | T::Enrol | T::Mail | T::Settings | T::Rules0_6 => Route::Local,
+            T::Certificate | T::Enrol | T::Mail | T::Settings => Route::Local,
+            T::Rules0_6 | T::Rules0_7 => Route::Local,
             // Never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
                 Route::Local

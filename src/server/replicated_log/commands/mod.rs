@@ -166,7 +166,8 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,
         T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
-        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade | T::Migrate | T::Rules0_6 => &PLAIN,
+        T::TimeoutNow | T::ReadIndex | T::Update => &PLAIN,
+        T::Upgrade | T::Migrate | T::Rules0_6 | T::Rules0_7 => &PLAIN,
     }
 }
 

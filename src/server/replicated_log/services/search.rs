@@ -25,7 +25,7 @@ use crate::domain::{Index, Kind, Message};
 use crate::error::RequestError;
 use crate::fairness::source_of;
 use crate::network::ConnId;
-use crate::search::Query;
+use crate::search::{Query, Reading};
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -177,7 +177,12 @@ fn begin_search(
             ids => ids,
         };
     let utc_offset_min = asked.utc_offset_min.unwrap_or(0);
-    let mut query = Query::resolve(&asked.query, user, utc_offset_min, asked.typed, &ids_of)
+    let reading = match (asked.typed, asked.strict) {
+        (false, _) => Reading::Exact,
+        (true, false) => Reading::Typed,
+        (true, true) => Reading::Strict,
+    };
+    let mut query = Query::resolve(&asked.query, user, utc_offset_min, reading, &ids_of)
         .map_err(|fault| invalid(msg, &fault.to_string()))?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();

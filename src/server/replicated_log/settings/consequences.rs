@@ -17,7 +17,7 @@ enum Consequence {
     Tried,
     /// The change needs consent.
     Loss(Rule),
-    /// The new value itself names what it allows, so the operator is only informed.
+    /// The new value itself names its effect, so the operator is only informed.
     Named(Rule),
 }
 
@@ -25,7 +25,7 @@ enum Consequence {
 const TABLE: [(&str, Consequence); 15] = [
     ("retain retain-room", Consequence::Counted),
     ("files-at s3-endpoint backup-every", Consequence::Tried),
-    ("backup-to", Consequence::Loss(ends_backups)),
+    ("backup-to", Consequence::Named(ends_backups)),
     ("backup-keep", Consequence::Loss(deletes_backups)),
     ("passwords oidc-issuer", Consequence::Loss(locks_out)),
     ("guests", Consequence::Named(admits_guests)),
@@ -116,14 +116,15 @@ mod tests {
     }
 
     #[test]
-    fn only_the_end_of_backups_needs_consent_and_not_another_place() {
-        let doubts = |old: &str, new: &str| {
+    fn the_end_of_backups_is_announced_and_needs_no_consent() {
+        let notes = |old: &str, new: &str| {
             let [old, new] =
                 [old, new].map(|text| Values::from([("backup-to".into(), Text(text.into()))]));
             let mut checked = Checked { changes: vec!["backup-to".into()], ..Checked::default() };
             add(&old, &new, &mut checked).unwrap();
-            checked.doubts.len()
+            assert_eq!(checked.doubts, [""; 0]);
+            checked.notes.len()
         };
-        assert_eq!([doubts("/a", NONE), doubts("/a", "/b"), doubts(NONE, "/a")], [1, 0, 0]);
+        assert_eq!([notes("/a", NONE), notes("/a", "/b"), notes(NONE, "/a")], [1, 0, 0]);
     }
 }

@@ -208,6 +208,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
             .iter()
             .chain(&settings.stores.fault)
             .cloned()
+            .chain(Rules::ignored(&settings.values))
             .chain(settings.mail(core).err())
             .collect(),
         unheard,

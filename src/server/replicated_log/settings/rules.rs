@@ -83,10 +83,19 @@ impl Rules {
         (limits.chat_url, limits.push_contact) = (self.chat_url, self.push_contact);
     }
 
-    /// With `values`, which were checked when they were set.
+    /// With `values`, except those that this version [ignores](Self::ignored).
     pub(super) fn with(mut self, values: &Values) -> Self {
         values.iter().for_each(|(name, text)| _ = self.set(name, &text.0));
         self
+    }
+
+    /// A sentence for each of `values` that an earlier version has accepted, and this one does not. None quotes the value.
+    pub(super) fn ignored(values: &Values) -> impl Iterator<Item = String> {
+        let refused =
+            values.iter().filter(|(name, text)| Self::default().set(name, &text.0).is_err());
+        refused.map(|(name, _)| {
+            format!("the stored {name} is not valid in this version, and is ignored")
+        })
     }
 
     /// Ignores a `name` that is none of these. The error continues a sentence that begins with `text`.

@@ -1,0 +1,77 @@
+"""Where 0.5.0 and 0.6.0 disagree about a request, the age of its token decides."""
+
+import contextlib
+import json
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.harness.bots import Bot, connect, events_of
+from tests.harness.servers import ROOT, Client, Cluster
+
+CONVERSATIONS, ROOMS = ["order"], ["talk", "order"]
+
+
+class TokenAges(unittest.TestCase):
+    def open(self, sample):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["tar", "-xzf", ROOT / f"tests/releases/data/{sample}.tar.gz", "-C", folder], check=True)
+        (folder / "data").rename(folder / "n1")
+        self.expected = json.loads((folder / "expected.json").read_bytes())
+        self.cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
+        self.server = self.cluster.servers[0]
+        self.tokens = {account["name"]: account["tokens"][0] for account in self.expected["accounts"] if account.get("tokens")}
+        self.carol = self.enterContext(Client(self.server, "carol", self.tokens["carol"], ["plans-early"]))
+        self.carol.ask("INVITE", room_id="plans-early", content={"user": "ci"})
+
+    def heard(self, token, query=""):
+        """What a stream of the bot ci has of one message in its room and one in its conversation."""
+        with contextlib.closing(connect(self.server)) as connection:
+            connection.request("GET", f"/api/v1/events{query}", headers={"Authorization": f"Bearer {token}"})
+            events, texts = events_of(connection.getresponse()), []
+            self.carol.say("talk", "plans-early")
+            self.carol.say("order", "carol+ci")
+            while "order" not in texts:
+                name, data, _ = next(events)
+                if name == "message":
+                    texts.append(data["text"])
+            return texts
+
+    def new_token(self):
+        return self.cluster.operate("user", "token", "ci").stdout.strip()
+
+    def test_a_token_of_0_5_hears_only_conversations_and_a_parameter_asks_for_either(self):
+        self.open("dcf98994-raft")
+        old = self.tokens["ci"]
+        self.assertEqual(self.heard(old), CONVERSATIONS)
+        new = self.new_token()
+        self.assertEqual([self.heard(old), self.heard(new)], [CONVERSATIONS, ROOMS])
+        self.assertEqual([self.heard(old, "?memberships=true"), self.heard(new, "?memberships=false")], [ROOMS, CONVERSATIONS])
+        bot = Bot(self.cluster, "careless")
+        for query in ("memberships=maybe", "memberships=true&rooms=lobby"):
+            self.assertEqual(bot.refusal(self.server, "GET", f"events?{query}"), (400, "INVALID_FIELD"))
+
+    def test_a_chat_with_the_rules_of_0_6_keeps_their_meaning(self):
+        self.open("23a963bd-raft")
+        self.assertEqual([self.heard(self.tokens["ci"]), self.heard(self.new_token())], [ROOMS, ROOMS])
+
+    def test_snapshot_version_10_keeps_the_ages_of_tokens_and_webhooks(self):
+        self.open("snapshot-10-raft")
+        old, new = self.tokens["ci"], self.expected["new_token"]
+        self.assertEqual([self.heard(old), self.heard(new)], [CONVERSATIONS, ROOMS])
+        for path in self.expected["old_webhook"], self.expected["new_webhook"]:
+            with contextlib.closing(connect(self.server)) as connection:
+                connection.request("POST", path, '{"text": "@carol", "link_names": 0}')
+                self.assertEqual(connection.getresponse().status, 200)
+        self.assertEqual(self.carol.heard()[-2:], ["@carol", "\\@carol"])
+
+    def test_explain_names_a_stored_setting_that_is_ignored(self):
+        self.open("snapshot-10-raft")
+        check = ("explain", "--check", "--connect", self.server.address)
+        said = self.cluster.run(*check, check=False)
+        self.assertEqual(said.returncode, 1)
+        self.assertIn("stored chat-url is not valid", " ".join(said.stdout.split()))
+        self.assertNotIn("hunter2", said.stdout)
+        self.cluster.operate("settings", "unset", "chat-url")
+        self.assertNotIn("chat-url", self.cluster.run(*check, check=False).stdout)
