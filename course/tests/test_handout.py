@@ -82,7 +82,7 @@ class Handout(unittest.TestCase):
 
     def test_the_skeleton_in_python_is_graded_without_rust(self):
         tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for tool in ("make", "sh", "uname", "sed", "tr"):
+        for tool in ("make", "sh", "echo", "uname", "sed", "tr"):
             (tools / tool).symlink_to(shutil.which(tool))
         command = ["make", "project", "PROJECT=raft", f"PROGRAM={sys.executable} projects/raft/raft.py"]
         result = subprocess.run(command, cwd=HANDOUT, env={"PATH": str(tools)}, check=False, capture_output=True, text=True)
