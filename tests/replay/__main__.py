@@ -1,0 +1,83 @@
+"""Replays the recordings of earlier releases against PROGRAM, or records the release that PROGRAM is.
+
+usage: python3 -m tests.replay [RELEASE ...]
+       python3 -m tests.replay --record
+"""
+
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from tests.harness.servers import PROGRAM
+from tests.replay import expected, recording, seed
+from tests.replay.scenarios import (
+    commands,
+    events,
+    messages,
+    rooms,
+    secret_files,
+    settings,
+    slack,
+    webhooks,
+    wire,
+)
+
+# Each scenario gets a server of its own. The long ones come first.
+SCENARIOS = [settings, secret_files, commands, messages, webhooks, slack, events, rooms, wire]
+SCENARIOS_AT_ONCE = 4
+
+
+def version(release):
+    return [int(number) for number in release.split(".")]
+
+
+def seed_of(release):
+    return recording.FOLDER / f"{release}.tar.gz"
+
+
+def play(scenario, release):
+    """The outcomes of a scenario on the seed of `release`. The scenario leaves out the requests that came with later releases."""
+    name = scenario.__name__.rpartition(".")[2]
+    with tempfile.TemporaryDirectory() as folder, seed.unpack(seed_of(release), Path(folder)) as chat:
+        try:
+            chat.start()
+            scenario.play(chat, lambda first: version(release) >= version(first))
+        except Exception as error:
+            error.add_note(f"in the scenario {name} of {release}, after the case {next(reversed(chat.outcomes), None)}")
+            raise
+    return {f"{name}: {case}": outcome for case, outcome in chat.outcomes.items()}
+
+
+def outcomes_of(release):
+    with ThreadPoolExecutor(SCENARIOS_AT_ONCE) as pool:
+        return {case: outcome for outcomes in pool.map(play, SCENARIOS, [release] * len(SCENARIOS)) for case, outcome in outcomes.items()}
+
+
+def record():
+    release = subprocess.check_output([PROGRAM, "--version"], text=True).split()[1]
+    if not seed_of(release).exists():
+        with tempfile.TemporaryDirectory() as folder:
+            seed.write(seed_of(release), Path(folder))
+    outcomes = outcomes_of(release)
+    unsteady = recording.differences(outcomes_of(release), outcomes)
+    assert not unsteady, "two runs differ:\n" + "\n".join(expected.complaints(unsteady, set()))
+    recording.write(release, outcomes)
+    print(f"{release}: {len(outcomes)} cases recorded")
+
+
+def replay(release):
+    """Whether the outcomes are the recorded ones, apart from the expected differences."""
+    recorded = recording.read(release)
+    excused = expected.listed(release, "cases")
+    complaints = expected.complaints(recording.differences(outcomes_of(release), recorded), excused)
+    print(*complaints, f"{release}: {len(recorded)} cases, {len(excused)} expected differences, {len(complaints)} unexpected results", sep="\n")
+    return not complaints
+
+
+if sys.argv[1:] == ["--record"]:
+    record()
+else:
+    passed = [replay(release) for release in sys.argv[1:] or recording.releases()]
+    sys.exit(not passed or not all(passed))
