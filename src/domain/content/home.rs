@@ -198,4 +198,10 @@ pub(crate) struct HomeAnswer {
     /// For an admin.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) invitations: BTreeMap<TokenId, OpenInvitation>,
+    /// For an admin: whether another person has an account, or an invitation for many is open.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_invited: bool,
+    /// For an admin: whether anything was imported.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_imported: bool,
 }

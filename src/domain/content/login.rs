@@ -55,6 +55,8 @@ pub(crate) enum LoginRequest {
     Show { name: Name },
     /// Asks for the key and the QR code of a new second factor. It needs no login.
     Qr { name: Name, secret: FactorSecret },
+    /// Asks for the display name of the account that has the invitation `token`. It needs no login.
+    Invited { name: Name, token: String },
     /// Adds a token for IRC or the terminal to the client's account.
     Token { token: TokenId, device: String },
     /// Sets whether the account must have a second factor.

@@ -11,6 +11,9 @@ use crate::domain::{Address, ClusterId, Index};
 pub(crate) struct Operation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) version: Option<String>,
+    /// The lowest version among this server and the other live ones. An open page that is older offers a reload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) oldest_version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chat_url: Option<String>,
     /// Only for an operator.
@@ -25,6 +28,9 @@ pub(crate) struct Operation {
     /// The name of the team, for the login page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team: String,
+    /// For the page: whether a password for a free name creates an account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_registration_open: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sites: Option<super::sites::SitesStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]

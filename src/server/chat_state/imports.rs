@@ -82,7 +82,7 @@ struct KnownRoom {
 }
 
 impl Imports {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.people.is_empty()
             && self.rooms.is_empty()
             && self.earliest.is_empty()

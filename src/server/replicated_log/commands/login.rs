@@ -10,13 +10,14 @@ use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, account, must_
 use crate::domain::content::login::LoginRequest;
 use crate::domain::content::{Position, Role};
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Kind, Message};
+use crate::domain::{Kind, Message, RequestError, Token};
 use crate::server::chat_state::accounts::logins::LoginEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::proof::must_prove;
+use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::login::{factor, move_code};
 use crate::server::replicated_log::services::sign_on;
 use crate::server::step::Step;
@@ -44,6 +45,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Ok(());
         }
         LoginRequest::Show { name } => return show(&engine.storage, core, request, &name),
+        LoginRequest::Invited { name, token } => {
+            return show_invited(&engine.storage, core, request, &name, &token);
+        }
         LoginRequest::Depart { name, token } => {
             return move_code::depart(engine, core, request, name, &token);
         }
@@ -117,6 +121,25 @@ fn show(storage: &ReplicatedStorage, core: &Core, request: Request, name: &str) 
         "issuer": core.limits.provider.as_ref().map(|it| &it.issuer),
     });
     request.reply(core, &shown);
+    Ok(())
+}
+
+/// A wrong token and an unknown name get the same refusal.
+fn show_invited(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    request: Request,
+    name: &str,
+    token: &str,
+) -> Handled {
+    let (token, now_ms) = (Token::parse(token), token_time_ms(storage, request.step));
+    let account = storage
+        .account(name)
+        .filter(|account| token.and_then(|token| account.token(&token.id(), now_ms)) == Some(true))
+        .ok_or_else(|| RequestError::WrongPassword {
+            message_id: request.msg.message_id.clone(),
+        })?;
+    request.reply(core, &json!({ "kind": "invited", "display_name": account.display_name }));
     Ok(())
 }
 
