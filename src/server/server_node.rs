@@ -307,6 +307,7 @@ impl Core {
         info.address.clone_from(&hello.address);
         info.incarnation = Some(hello.incarnation.clone());
         info.disk_id = Some(hello.disk_id.clone());
+        info.version.clone_from(&hello.version);
         info
     }
 }

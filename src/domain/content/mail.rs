@@ -132,6 +132,9 @@ pub(crate) struct MailAnswer {
     /// Whether a mail to that account has yet to be handed to the mail server.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) queued: bool,
+    /// Whether the own address is confirmed, but loses that with the next new password or linked sign-on.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unproven: bool,
     /// For an admin: why the invitation was given up.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refusal: Option<String>,

@@ -25,6 +25,9 @@ static SERVED: LazyLock<Mutex<Served>> = LazyLock::new(|| {
     Mutex::new(Served::new(with_the_rest(from_folder().unwrap_or_else(compiled))))
 });
 
+/// The version of the program, which the chat page compares with that of the servers.
+const RELEASE: &str = env!("CARGO_PKG_VERSION");
+
 /// Contents by name.
 type Contents = BTreeMap<String, Cow<'static, [u8]>>;
 
@@ -38,8 +41,8 @@ struct Served {
 /// A file of a page.
 #[derive(Debug)]
 pub(super) struct File {
-    /// The path of its URL. A file directly below `/` is a template: it names its files with the version, and gets `$FACTS`, `$VERSION`
-    /// and the `$FILES` of the chat filled in.
+    /// The path of its URL. A file directly below `/` is a template: it names its files with the version, and gets `$FACTS`, `$VERSION`,
+    /// `$RELEASE` and the `$FILES` of the chat filled in.
     path: String,
     bytes: Cow<'static, [u8]>,
     /// Computed when first asked for. A template has one for each [`Facts::number`]. Other files use only the first.
@@ -140,6 +143,7 @@ fn is_part(path: &str) -> bool {
 impl Served {
     fn new(contents: Contents) -> Self {
         let mut sum = crc32fast::Hasher::new();
+        sum.update(RELEASE.as_bytes());
         for bytes in contents.values() {
             sum.update(bytes);
         }
@@ -157,6 +161,7 @@ impl Served {
                     .replace("\"/chat/", &format!("\"{version}/chat/"))
                     .replace("\"/cluster/", &format!("\"{version}/cluster/"))
                     .replace("$VERSION", &version)
+                    .replace("$RELEASE", RELEASE)
                     .replace("$FILES", &of_chat.join(" "));
                 file.bytes = text.into_bytes().into();
             }
@@ -195,16 +200,14 @@ impl File {
             .into()
     }
 
-    /// The content in the format gzip, if that is shorter. A script then has no comments, which are a quarter of its weight.
+    /// The content in the format gzip, if that is shorter. A script or a style sheet then has no comments,
+    /// which are a quarter of a script's weight.
     pub(super) fn gzipped(&self, facts: Facts) -> Option<&[u8]> {
         let compress = || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
             let bytes = self.bytes(facts);
-            let bytes = if self.media_type().starts_with("text/javascript") {
-                without_comments(&bytes).into()
-            } else {
-                bytes
-            };
+            let is_code = matches!(self.path.rsplit_once('.'), Some((_, "js" | "css")));
+            let bytes = if is_code { without_comments(&bytes).into() } else { bytes };
             encoder.write_all(&bytes).ok()?;
             encoder.finish().ok().filter(|short| short.len() < bytes.len())
         };
@@ -236,8 +239,7 @@ fn without_comments(script: &[u8]) -> Vec<u8> {
     let (mut code, mut is_open) = (Vec::new(), false);
     for line in script.split_inclusive(|byte| *byte == b'\n') {
         let text = line.trim_ascii();
-        let is_whole =
-            text.starts_with(b"//") || text.starts_with(b"/** ") && text.ends_with(b"*/");
+        let is_whole = text.starts_with(b"//") || text.starts_with(b"/*") && text.ends_with(b"*/");
         let is_comment = is_whole || is_open || text == b"/**";
         is_open = is_comment && !is_whole && text != b"*/";
         code.extend_from_slice(if is_comment { b"\n" } else { line });

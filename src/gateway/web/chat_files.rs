@@ -124,6 +124,7 @@ pub(super) const CHAT_FILES: &[(&str, &[u8])] = files![
     "shell/room_menu.js",
     "shell/search.js",
     "shell/theme.js",
+    "shell/upgrade.js",
     "shell/view.js",
     "shell/writers.js",
     "styles/audit.css",

@@ -208,6 +208,12 @@ impl Account {
         self.mail.as_ref()?.own.as_ref()
     }
 
+    /// Whether its address is confirmed, and [`note_new_login`](Self::note_new_login) would end that.
+    /// The rules of 0.6 need not be in force yet: the new login brings them in.
+    pub(crate) fn has_unproven_address(&self) -> bool {
+        self.mail.as_ref().is_some_and(|mailbox| mailbox.is_confirmed() && !mailbox.is_proven)
+    }
+
     /// Sets an unconfirmed address, or none. What was mailed or owed to the former one ends.
     fn set_address(&mut self, email: Option<Email>) {
         let Mailbox { own, link, asked_ms, notice, .. } = std::mem::take(self.mailbox());

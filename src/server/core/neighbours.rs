@@ -52,6 +52,8 @@ pub struct ServerInfo {
     pub(crate) is_receiving: bool,
     /// Whether it was removed from the cluster. Clients are not sent there.
     pub(crate) is_removed: bool,
+    /// The version of its program when it last connected.
+    pub(crate) version: String,
     /// Whether its last heartbeat reported a full disk. In the design `ring` it then drops new messages.
     pub disk_full: bool,
 }
@@ -69,6 +71,7 @@ impl ServerInfo {
             unfinished_bytes: 0,
             is_receiving: false,
             is_removed: false,
+            version: String::new(),
             disk_full: false,
         }
     }

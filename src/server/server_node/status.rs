@@ -208,6 +208,7 @@ impl ServerNode {
             limits: self.limits(step),
             operation: Operation {
                 chat_url: self.core.limits.chat_url.clone(),
+                oldest_version: Some(self.core.oldest_version().into()),
                 ..self.core.limits.operation.clone()
             },
             missing_files: 0,

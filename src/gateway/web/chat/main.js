@@ -51,6 +51,7 @@ import { counted } from "./text/text.js";
 import { offerMemberList } from "./shell/member_list.js";
 import { offerOwnMenu } from "./shell/own_menu.js";
 import { addConversation, addRoom } from "./shell/room_list.js";
+import { connectReload, offerReload } from "./shell/upgrade.js";
 import { clearView, refresh } from "./shell/view.js";
 
 // How often the page asks for new servers, renews the login, and looks whether it is another day.
@@ -277,7 +278,10 @@ const handlers = {
   paused: (event) => (!isEntered ? entrance.ended(event) : outage.explain(`The servers take no messages now: ${event.reason}.`)),
   moved: onMoved,
   ended: (event) => entrance.ended(event),
-  servers: ({ servers }) => reach.learn(servers, chat.session),
+  servers: ({ servers, oldestVersion }) => {
+    reach.learn(servers, chat.session);
+    offerReload(oldestVersion);
+  },
   login: (answer) => {
     chat.role = answer.role ?? chat.role;
   },
@@ -351,6 +355,7 @@ $("scroller").onclick = $("thread-scroller").onclick = $("side-body").onclick = 
   const link = !event.defaultPrevented && takeLink(event, chat.session.servers.addresses);
   if (link) follow(link);
 };
+connectReload(() => [composer, threadPanel.composer].some(({ uploads }) => uploads.hasAny));
 offerMemberList();
 offerOwnMenu({
   changePassword: (...change) => entrance.changePassword(...change),

@@ -189,6 +189,7 @@ fn shown(engine: &LogEngine, core: &Core, session: &str) -> MailAnswer {
         offered: matches!(engine.services.settings.mail(core), Ok(Some(_))),
         own: account.and_then(|account| account.own_address().cloned()),
         queued: has_queued_mail(account),
+        unproven: account.is_some_and(Account::has_unproven_address),
         ..MailAnswer::default()
     }
 }

@@ -133,8 +133,7 @@ impl LogEngine {
             // Hints can wait until a crowd has logged in.
             if !core.agenda.holds_absence(step.now) {
                 self.listeners.watching.tell_changes(&self.storage, core, step);
-                let servers = core.server_statuses(step);
-                self.listeners.tell_changed_servers(&core.server_id, servers, step);
+                self.listeners.tell_changed_servers(core, step);
             }
             self.keeper().outlive_broken_snapshots();
         }

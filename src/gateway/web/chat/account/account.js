@@ -1,6 +1,6 @@
 // The dialogs for the user's own account: e-mail and push, the password, and the devices that are logged in.
 
-import { mailPart } from "./mail.js";
+import { mailPart, unprovenAddressPart } from "./mail.js";
 import { chat } from "../model/state.js";
 import { askWithProof } from "./proof.js";
 import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
@@ -25,7 +25,7 @@ export function showLogins(changePassword) {
   const [ask, me] = [askWithProof(sheet.dialog), chat.session.name];
   sheet.show("Password and devices", async () => {
     const devices = new Devices(ask);
-    const [ways] = await Promise.all([waysOf(ask, me), devices.load()]);
+    const [ways, address] = await Promise.all([waysOf(ask, me), unprovenAddressPart(ask), devices.load()]);
     const changed = async (old, chosen, factor) => {
       const refusal = await changePassword(old, chosen, factor);
       if (refusal?.code === "CANCELLED") return false;
@@ -35,7 +35,8 @@ export function showLogins(changePassword) {
       return true;
     };
     return [
-      ...(ways?.linked || ways?.passwords === "no" ? [] : [element("h3", {}, "Password"), passwordForm(me, changed), ...factorPart(ways, changed)]),
+      ...(ways?.linked ? [] : address.nodes),
+      ...(ways?.linked || ways?.passwords === "no" ? [] : [element("h3", {}, "Password"), passwordForm(me, changed, address.afterNewPassword), ...factorPart(ways, changed)]),
       ...signOnPart(ways, ask, me),
       element("h3", {}, "Devices"),
       devices.list,
@@ -58,7 +59,8 @@ export function displayNameForm(ask, person) {
   });
 }
 
-function passwordForm(me, change) {
+// `consequence()` is a sentence about what else the new password has ended.
+function passwordForm(me, change, consequence) {
   const field = (name, autocomplete) => element("input", { name, type: "password", autocomplete, required: true });
   const [old, chosen, again] = [field("old", "current-password"), field("chosen", "new-password"), field("again", "new-password")];
   // It tells a password manager whose password this is.
@@ -70,7 +72,7 @@ function passwordForm(me, change) {
     if (chosen.value === old.value) throw new Error("The new password is the same as the current one.");
     if (!(await change(old.value, chosen.value))) return undefined;
     for (const one of [old, chosen, again]) one.value = "";
-    return "The password is changed. Your other devices have to log in again.";
+    return `The password is changed. Your other devices have to log in again.${consequence()}`;
   });
 }
 

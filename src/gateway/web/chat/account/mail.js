@@ -11,7 +11,7 @@ import { resetAddress } from "../widgets/layers.js";
  * @typedef {{email: string, confirmed: boolean, collects: boolean, refusal?: string}} Own
  */
 
-/** @typedef {{offered?: boolean, own?: Own, queued?: boolean, refusal?: string}} Answer */
+/** @typedef {{offered?: boolean, own?: Own, unproven?: boolean, queued?: boolean, refusal?: string}} Answer */
 
 // How often an open dialog asks what has become of a mail that is queued.
 const WATCH_MS = 1500;
@@ -85,6 +85,32 @@ export async function mailPart(ask) {
   state.role = "status";
   show({ own, queued });
   return [address, state, collect, mail, ...push];
+}
+
+/**
+ * An address from version 0.5 may have been set by somebody who borrowed a browser. So a new password ends it, unless its owner keeps it.
+ * @param {Ask} ask
+ * @returns {Promise<{nodes: HTMLElement[], afterNewPassword: () => string}>} a form that names such an address, and a sentence if it has ended
+ */
+export async function unprovenAddressPart(ask) {
+  const { own, unproven } = await shown(ask);
+  let email = unproven && own?.email;
+  if (!email) return { nodes: [], afterNewPassword: () => "" };
+  const about = hint(`Your address ${email} was saved with an older version. It stops working when you change your password or link a sign-on. If it is yours, keep it first.`);
+  const made = form({ name: "keep-address", verb: "Keep the address" }, [about], async () => {
+    if ((await ask("MAIL", { kind: "set", email })).unproven) throw new Error("This works once all servers are upgraded.");
+    made.replaceChildren(hint(`Your address is ${email}.`), made.getElementsByClassName("outcome")[0]);
+    email = undefined;
+    return "It keeps working after a new password.";
+  });
+  const nodes = [element("h3", {}, "E-mail address"), made];
+  const afterNewPassword = () => {
+    const sentence = email ? ` Your address ${email} has stopped working. To confirm it again, save it under “E-mail and push”.` : "";
+    if (email) for (const node of nodes) node.remove();
+    email = undefined;
+    return sentence;
+  };
+  return { nodes, afterNewPassword };
 }
 
 /** A line that says if the mailed invitation of the account `name` is queued or was refused. `refresh` asks anew. @param {Ask} ask @param {string} name */

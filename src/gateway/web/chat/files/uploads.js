@@ -151,6 +151,11 @@ export class Uploads {
     return this.#byRoom.get(this.#room) ?? [];
   }
 
+  /** Whether the draft of any room has a file. */
+  get hasAny() {
+    return [...this.#byRoom.values()].some((uploads) => uploads.length > 0);
+  }
+
   /** @param {string} room */
   open(room) {
     this.#room = room;

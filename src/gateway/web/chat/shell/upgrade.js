@@ -1,0 +1,43 @@
+// Offers a reload when the servers have been upgraded.
+//
+// During a rolling upgrade, a reload could bring this page again, or the files of two versions. So the offer needs two facts: even the
+// oldest live server is newer than this page, and so is the page that this address serves now.
+
+import { isAllStored } from "../model/memory.js";
+import { confirmed } from "../widgets/dialog.js";
+import { $ } from "../widgets/dom.js";
+
+const FETCH_MS = 5000;
+
+/** @param {string} html @returns {string | undefined} the version of the program that has served this page */
+const releaseIn = (html) => /<meta name="release" content="([\d.]+)/.exec(html)?.[1];
+
+const OWN = releaseIn(document.head.innerHTML);
+
+/** @param {string} [version] */
+const isNewer = (version) => version !== undefined && OWN !== undefined && version.localeCompare(OWN, "en", { numeric: true }) > 0;
+
+/** While the page's server is dead, the service worker answers with its copy, as it would after a reload. */
+const servedRelease = () => fetch(".", { signal: AbortSignal.timeout(FETCH_MS) }).then((answer) => answer.text()).then(releaseIn, () => undefined);
+
+/** @type {{oldest?: string, dismissed?: string}} */
+const versions = {};
+
+/** @param {string} [oldest] the lowest version among the live servers; servers before 0.7 do not send it */
+export async function offerReload(oldest) {
+  versions.oldest = oldest;
+  const isOffered = isNewer(oldest) && oldest !== versions.dismissed && isNewer(await servedRelease());
+  if (oldest === versions.oldest) $("upgrade").hidden = !isOffered || oldest === versions.dismissed;
+}
+
+/** @param {() => boolean} hasFiles whether a draft has a file, which the browser does not store */
+export function connectReload(hasFiles) {
+  $("upgrade-reload").onclick = async () => {
+    const loss = isAllStored() ? hasFiles() && "Your texts stay, but you have to attach the files of your drafts again." : "This browser cannot store your drafts and unsent messages.";
+    if (!loss || (await confirmed(`Reload now? ${loss}`, "Reload"))) location.reload();
+  };
+  $("upgrade-close").onclick = () => {
+    versions.dismissed = versions.oldest;
+    $("upgrade").hidden = true;
+  };
+}
