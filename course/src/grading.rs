@@ -2,6 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "it watches a child process")]
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::path::{self, Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -23,7 +24,7 @@ const CRASH_LINES_MAX: usize = 12;
 /// The variable that chooses one of several solutions that were compiled together.
 pub(crate) const VARIANT: &str = "COURSE_VARIANT";
 
-/// The folder `target/course`, where solutions are built. All labs share it, and so their dependencies.
+/// The folder `target/course`, where solutions are built. All labs and projects share it, and so their dependencies.
 pub(crate) struct Bench {
     root: PathBuf,
     folder: PathBuf,
@@ -67,7 +68,7 @@ impl Bench {
         }
         let built = match self.built.take().filter(|(latest, _)| latest == solution) {
             Some((_, grader)) => Ok(grader),
-            None => self.build(lab, solution)?,
+            None => self.build(&lab.grader, solution)?,
         };
         self.built = built.as_ref().ok().map(|grader| (solution.clone(), grader.clone()));
         let mut stages_passed = 0;
@@ -98,10 +99,10 @@ impl Bench {
         })
     }
 
-    /// Returns the grader's executable, or the compiler's errors.
-    fn build(
+    /// Returns the executable that cargo's `arguments` select, or the compiler's errors.
+    pub(crate) fn build(
         &self,
-        lab: &Lab,
+        arguments: &[impl AsRef<OsStr>],
         solution: &Solution,
     ) -> Result<std::result::Result<PathBuf, String>> {
         tree::mirror(&self.root, &self.folder.join("tree"), solution)?;
@@ -109,7 +110,7 @@ impl Bench {
         cargo
             .args(["build", "--locked", "--quiet", "--message-format", "json", "--target-dir"])
             .arg(self.folder.join("build"))
-            .args(&lab.grader)
+            .args(arguments)
             .current_dir(self.folder.join("tree"));
         let output =
             with_progress("building the grader, which takes longest the first time", || {

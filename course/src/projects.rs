@@ -10,8 +10,9 @@ use std::{env, fs, thread};
 
 use serde::Deserialize;
 
+use crate::Result;
+use crate::grading::Bench;
 use crate::lab::Solution;
-use crate::{Result, tree};
 
 /// The mistakes, by project and stage.
 type Projects = BTreeMap<String, BTreeMap<String, Vec<Mistake>>>;
@@ -51,27 +52,14 @@ fn projects(root: &Path) -> Result<Projects> {
 pub(crate) fn check(root: &Path, rounds: usize, has_extras: bool) -> Result<bool> {
     let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
     let folder = path::absolute(target.join("projects"))?;
+    let bench = Bench::lock(root)?;
+    fs::create_dir_all(&folder)?;
     let build = |package: &str, name: &str, solution: Solution| -> Result<PathBuf> {
         println!("building {name}");
-        tree::mirror(root, &folder.join("tree"), &solution)?;
-        let output = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()))
-            .args([
-                "build",
-                "--locked",
-                "--quiet",
-                "--target-dir",
-                "../build",
-                "--package",
-                package,
-            ])
-            .current_dir(folder.join("tree"))
-            .output()?;
-        if !output.status.success() {
-            return Err(String::from_utf8_lossy(&output.stderr).into());
-        }
-        let program = |name: &str| folder.join(name).with_extension(env::consts::EXE_EXTENSION);
-        fs::copy(program(&format!("build/debug/{package}")), program(name))?;
-        Ok(program(name))
+        let built = bench.build(&["--package", package], &solution)??;
+        let program = folder.join(name).with_extension(env::consts::EXE_EXTENSION);
+        fs::copy(built, &program)?;
+        Ok(program)
     };
     let grader = &crate::handout::programs(root, "-p project-grader")?.remove(0);
     let (projects, mut queues) = (projects(root)?, Vec::new());
@@ -87,6 +75,7 @@ pub(crate) fn check(root: &Path, rounds: usize, has_extras: bool) -> Result<bool
             queues.push(([project.as_str(), stage], programs));
         }
     }
+    drop(bench);
     thread::scope(|scope| {
         let threads = queues.iter().map(|(stage, programs)| {
             let runs = (0..rounds).flat_map(move |_| programs);
