@@ -26,7 +26,8 @@ from tests.replay.scenarios import (
 
 # Each scenario gets a server of its own. The long ones come first.
 SCENARIOS = [settings, secret_files, commands, messages, webhooks, slack, events, rooms, wire]
-SCENARIOS_AT_ONCE = 4
+# Scenarios mostly wait, so two cores take more than two.
+SCENARIOS_AT_ONCE = 8
 
 
 def version(release):
@@ -50,9 +51,11 @@ def play(scenario, release):
     return {f"{name}: {case}": outcome for case, outcome in chat.outcomes.items()}
 
 
-def outcomes_of(release):
+def outcomes_of(*releases):
+    """The outcomes of all scenarios, for each of `releases`."""
     with ThreadPoolExecutor(SCENARIOS_AT_ONCE) as pool:
-        return {case: outcome for outcomes in pool.map(play, SCENARIOS, [release] * len(SCENARIOS)) for case, outcome in outcomes.items()}
+        runs = [[pool.submit(play, scenario, release) for release in releases] for scenario in SCENARIOS]
+    return [{case: outcome for run in of_release for case, outcome in run.result().items()} for of_release in zip(*runs, strict=True)]
 
 
 def record():
@@ -60,24 +63,29 @@ def record():
     if not seed_of(release).exists():
         with tempfile.TemporaryDirectory() as folder:
             seed.write(seed_of(release), Path(folder))
-    outcomes = outcomes_of(release)
-    unsteady = recording.differences(outcomes_of(release), outcomes)
+    outcomes, again = outcomes_of(release, release)
+    unsteady = recording.differences(again, outcomes)
     assert not unsteady, "two runs differ:\n" + "\n".join(expected.complaints(unsteady, set()))
     recording.write(release, outcomes)
     print(f"{release}: {len(outcomes)} cases recorded")
 
 
-def replay(release):
+def check(release, outcomes):
     """Whether the outcomes are the recorded ones, apart from the expected differences."""
     recorded = recording.read(release)
     excused = expected.listed(release, "cases")
-    complaints = expected.complaints(recording.differences(outcomes_of(release), recorded), excused)
+    complaints = expected.complaints(recording.differences(outcomes, recorded), excused)
     print(*complaints, f"{release}: {len(recorded)} cases, {len(excused)} expected differences, {len(complaints)} unexpected results", sep="\n")
     return not complaints
 
 
+def replay(releases):
+    assert releases, f"{recording.FOLDER} has no recording"
+    passed = list(map(check, releases, outcomes_of(*releases)))
+    return all(passed)
+
+
 if sys.argv[1:] == ["--record"]:
     record()
-else:
-    passed = [replay(release) for release in sys.argv[1:] or recording.releases()]
-    sys.exit(not passed or not all(passed))
+elif not replay(sys.argv[1:] or recording.releases()):
+    sys.exit(1)

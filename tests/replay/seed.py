@@ -1,10 +1,12 @@
 """The chat that a release writes once, and from which each scenario starts. So old programs meet an upgraded chat, with their old tokens."""
 
 import json
+import re
 import subprocess
 import tarfile
 import urllib.parse
 
+from tests.harness.doors import join
 from tests.harness.servers import until
 from tests.replay.chat import PASSWORD, Chat
 
@@ -35,6 +37,12 @@ def add_rooms(chat):
         chat.names[name] = urllib.parse.urlsplit(chat.output("user", "add", "alerts", "--webhook", room)).path
 
 
+def welcome_person(chat):
+    """A chat of 0.6.0 gets the rules of that version only when it needs them, as for a password that a person chooses."""
+    invitation = re.search(r"rt-\w+", chat.output("user", "add", "dana", "--invite"))[0]
+    assert join(chat.server, "dana", invitation, new_password=PASSWORD) == "in"
+
+
 def add_messages(chat):
     chat.post("expired", "short", "disk 2 is 80 % full")
     chat.output("settings", "set", "retain-room=short=1s", "--yes")
@@ -56,6 +64,7 @@ def write(archive, folder):
         chat.start()
         add_accounts(chat)
         add_rooms(chat)
+        welcome_person(chat)
         add_messages(chat)
         chat.server.process.terminate()
         chat.server.process.wait()

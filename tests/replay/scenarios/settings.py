@@ -9,7 +9,7 @@ VALUES = {
     "guests": ["", "no", "true"],
     "file-bytes-max": ["'1 KiB'"],
     "push-contact": ["ops@example.org"],
-    "chat-url": ["chat.example.org", "HTTP://Chat.Example.org:8443/team/?a#b", "https://müller.example", "https://user:word@chat.example.org", "https://chat.example.org:"],
+    "chat-url": ["chat.example.org", "HTTP://Chat.Example.org:8443/team/?a#b", "https://müller.example", "https://user:word@chat.example.org"],
     "x-unknown": ["1"],
 }
 
@@ -23,6 +23,8 @@ def values(chat):
     for name, choices in VALUES.items():
         for value in choices:
             chat.command(f"settings set {name}={value}", value_of(chat, name))
+    # The same address, whether it is stored with or without the colon.
+    chat.command("settings set chat-url=https://chat.example.org:", lambda: chat.settings()["chat-url"][0].replace(".org:/", ".org/"))
     for line in ("set rooms-max 300", "set ROOMS_MAX=200 accounts-max=50", "show rooms-max", "set rooms-max=100 --dry-run", "unset rooms-max accounts-max", "unset rooms-max"):
         chat.command(f"settings {line}", value_of(chat, "rooms-max"))
     chat.command("settings set passwords=no", value_of(chat, "passwords"))
