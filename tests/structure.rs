@@ -28,7 +28,7 @@ const WHOLE_ARGUMENTS: &[(&str, usize)] = &[("Core", 412), ("LogEngine", 185)];
 /// The most methods of `ReplicatedStorage` besides the released ones, with the functions that take all of it mutably.
 const STATE_METHODS_MAX: usize = 60;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
-const NEW_PUBLIC_ITEMS: &[&str] = &["ServerNode::simulate_mail"];
+const NEW_PUBLIC_ITEMS: &[&str] = &[];
 /// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
 const UNGUARDED: &str = "$is_planted plant plant_everywhere fuzzing History::iter as_str InviteArgs Removal run_filter run_interactive run_user";
 /// The number of public structs and enums without `#[non_exhaustive]`. All are released, so it never changes.

@@ -19,3 +19,7 @@ mod db16485d;
 mod f02c3316;
 #[rustfmt::skip]
 mod dcf98994;
+#[rustfmt::skip]
+#[cfg(feature = "mail")]
+#[path = "23a963bd.rs"]
+mod sixth;
