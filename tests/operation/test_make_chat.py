@@ -9,7 +9,16 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.harness.servers import ENV, PROGRAM, ROOT, Client, Server, free_port, listens, until
+from tests.harness.servers import (
+    ENV,
+    PROGRAM,
+    ROOT,
+    Client,
+    Server,
+    free_port,
+    listens,
+    until,
+)
 
 
 class MakeChat(unittest.TestCase):
