@@ -25,6 +25,11 @@ override ROOM := $(value ROOM)
 BUILD = cargo build --locked
 TEXTBOOK = cargo run --quiet --locked --package textbook --
 ADDRESSES = 127.0.0.1:$(PORT1),127.0.0.1:$(PORT2),127.0.0.1:$(PORT3)
+# Until somebody edits src/, the compiler's cache for later edits would only make the first build and the first test longer.
+DEBUG_FOLDER = $(or $(CARGO_TARGET_DIR),target)/debug
+ifeq ($(wildcard $(DEBUG_FOLDER)/incremental/roundtable-*)$(shell find src -type f -newer '$(DEBUG_FOLDER)/roundtable' 2>/dev/null),)
+build test: export CARGO_INCREMENTAL ?= 0
+endif
 PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
 SERVER_OPTIONS = --design $(call quote,$(DESIGN)) --discovery-port '$(DISCOVERY)' $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
