@@ -31,7 +31,7 @@ ifeq ($(wildcard $(DEBUG_FOLDER)/incremental/roundtable-*)$(shell find src -type
 build test: export CARGO_INCREMENTAL ?= 0
 endif
 PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
-SERVER_OPTIONS = --design $(call quote,$(DESIGN)) --discovery-port '$(DISCOVERY)' $(OPTIONS)
+SERVER_OPTIONS = --design $(call quote,$(DESIGN)) $(if $(filter --no-discovery,$(OPTIONS)),,--discovery-port '$(DISCOVERY)') $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 LIST = echo 'make TARGET [VARIABLE=VALUE ...]' && awk -f make/help.awk
 

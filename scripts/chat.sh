@@ -10,7 +10,8 @@ set -eu
 program=$1 data=$2 address1=127.0.0.1:$3 address2=127.0.0.1:$4 address3=127.0.0.1:$5
 shift 5
 addresses=$address1,$address2,$address3
-other_ports='To use other ports: make chat PORT1=8001 PORT2=8002 PORT3=8003'
+other_ports='To use other ports: make chat PORT1=8001 PORT2=8002 PORT3=8003
+A second chat beside the first also needs its own folder: add DATA=data/second'
 restart_after_s=${RESTART_AFTER_S:-10}
 # These would make the operator's commands below speak TLS, or go to another chat.
 unset ROUNDTABLE_KEY ROUNDTABLE_KEY_FILE ROUNDTABLE_TLS ROUNDTABLE_CONNECT ROUNDTABLE_CONFIG
@@ -32,8 +33,11 @@ start() {
 
 stop_all() {
     trap '' INT TERM HUP
-    for number in 1 2 3; do kill -TERM "$(pid_of "$number")" 2>/dev/null || true; done
-    wait
+    # Repeated, because a process that is just starting can miss a signal.
+    while runs 1 || runs 2 || runs 3; do
+        for number in 1 2 3; do kill -TERM "$(pid_of "$number")" 2>/dev/null || true; done
+        sleep 1
+    done
     [ "$(cat data/addresses 2>/dev/null)" != "$addresses" ] || [ -z "${has_begun:-}" ] || rm data/addresses
 }
 
@@ -54,12 +58,23 @@ print_leader() {
     fi
 }
 
+state_of_chat() {
+    if [ "$(for server in 1 2 3; do ! runs $server || echo; done | wc -l)" -ge 2 ]; then
+        echo 'The other two carry on.'
+    else
+        echo 'Without a majority, new messages wait in the browsers.'
+    fi
+}
+
 # A link for the first admin, until one has been used. Afterwards, the way to log in.
 print_way_in() {
     accounts=$(operate user list)
     case $(echo "$accounts" | awk '$1 == "admin" { print $3 } NR == 2 { any = 1 } END { if (!any) print "nobody" }') in
     nobody) invitation=$(operate user add admin --role admin --invite 2>&1) || fail "$invitation" ;;
-    invited) invitation=$(operate user passwd admin --invite 2>&1) || fail "$invitation" ;;
+    invited)
+        invitation=$(operate user passwd admin --invite 2>&1) || fail "$invitation"
+        echo 'The chat has kept its data, and the account admin has no password yet.'
+        ;;
     *)
         printf 'The chat has kept its data. Log in as admin, or with your own account:\n\n  http://%s/\n\n' "$address1"
         printf 'If you forgot the password: %s user passwd admin --invite --connect %s\n' "$program" "$address1"
@@ -91,14 +106,19 @@ print_way_in
 printf '\nThree servers run, with their data and logs in %s. ctrl-c stops them.\n' "$data"
 print_leader
 
-while sleep 0.5; do
-    for ended in 1 2 3; do
-        runs $ended && continue
-        echo "n$ended has ended, and starts again in $restart_after_s s."
-        sleep "$restart_after_s" &
-        wait $!
-        start $ended "$@"
-        await_ready $ended
-        ! runs $ended || { echo "n$ended is back." && print_leader; }
+# A server that has ended has a countdown in seconds, in pause1 and so on. It is negative while that server starts.
+while sleep 1; do
+    for number in 1 2 3; do
+        pause=$(eval "echo \"\${pause$number:-}\"")
+        if runs $number; then
+            if [ -n "$pause" ] && passes $number ready; then pause='' && echo "n$number is back." && print_leader; fi
+        elif [ "${pause:--1}" -lt 0 ]; then
+            pause=$restart_after_s
+            echo "n$number has ended, and starts again in $pause s. $(state_of_chat)"
+        else
+            pause=$((pause - 1))
+            [ $pause -gt 0 ] || { pause=-1 && start $number "$@"; }
+        fi
+        eval "pause$number=$pause"
     done
 done

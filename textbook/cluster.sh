@@ -43,19 +43,21 @@ for port in $ports; do
 done
 
 # RUST_LOG=warn hides the line "listens on", so a node that still runs after ten seconds has started too.
-number=0 tenths=0
+# All nodes are awaited, also after a failure, because a process that is just starting can miss a signal.
+number=0 tenths=0 failed=''
 for pid in $nodes; do
     number=$((number + 1))
-    until [ -e "$temp/n$number.listens" ] || [ $tenths -ge 100 ]; do
-        if ! kill -0 "$pid" 2>/dev/null; then
-            stop
-            echo "n$number did not start; its last lines above say why. Is another cluster still running?" >&2
-            exit 1
-        fi
+    while kill -0 "$pid" 2>/dev/null && [ ! -e "$temp/n$number.listens" ] && [ $tenths -lt 100 ]; do
         sleep 0.1
         tenths=$((tenths + 1))
     done
+    kill -0 "$pid" 2>/dev/null || failed=${failed:-n$number}
 done
+if [ -n "$failed" ]; then
+    stop
+    echo "$failed did not start; its last lines above say why. Is another cluster still running?" >&2
+    exit 1
+fi
 
 # One write, so that no line of a log comes between these.
 client="make ${CLIENT_TARGET:-client}"

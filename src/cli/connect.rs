@@ -15,7 +15,7 @@ use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
 use crate::error::StartError;
-use crate::input::name::spelling;
+use crate::input::name::{is_converted, readable, spelling};
 use crate::network::UDPHandler;
 use crate::network::tls::ClientTls;
 
@@ -119,7 +119,8 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
         // An older server ignores the new password. Then this login fails.
         return connected(new, None).inspect(|_| say!("* your password is changed"));
     }
-    let shown_name = Email::parse(&args.typed_name).map_or(&*args.name, |_| args.typed_name.trim());
+    let typed = args.typed_name.trim();
+    let shown_name = if is_converted(typed, &args.name) { typed } else { &args.name };
     let may_ask = given.is_none() && io::stdin().is_terminal();
     let answer = match connected(given.clone(), None) {
         Err(StartError::PasswordNeeded(reason)) if !may_log_in(&args.connect)? => {
@@ -166,8 +167,8 @@ fn connected(
         username: by_address.unwrap_or_else(|| spelling(&args.typed_name, &args.name).into()),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
-        password,
-        new_password,
+        password: password.clone(),
+        new_password: new_password.clone(),
         tls,
         insecure: args.insecure,
     };
@@ -176,8 +177,22 @@ fn connected(
         client.subscribe(&NOTICES);
     }
     client.spell_next_join(spelling(&args.typed_room, &args.room));
-    client.start_any(&addresses)?;
-    Ok(client)
+    match (client.start_any(&addresses), with_proposed_name(args)) {
+        (Err(_), Some(args)) if client.had_wrong_password() => {
+            drop(client);
+            connected(&args, password, new_password, is_terminal)
+        }
+        (started, _) => started.map(|()| client),
+    }
+}
+
+/// If `--name` is a real name: `args` with the user name that the page proposes for it. Its first meaning is a name of version 0.1.
+fn with_proposed_name(args: &ClientOptions) -> Option<ClientOptions> {
+    let typed = &args.typed_name;
+    (is_converted(typed, &args.name) && Email::parse(typed).is_err()).then(|| {
+        let name = readable(&[typed]);
+        ClientOptions { typed_name: name.to_string(), name, ..args.clone() }
+    })
 }
 
 /// Joins the rooms that the messages of the outbox still wait for.

@@ -238,6 +238,11 @@ impl ChatClient {
         }
     }
 
+    /// Whether the servers have refused the name and the password of its start.
+    pub(crate) fn had_wrong_password(&self) -> bool {
+        self.inner.state.lock().session.refusal == "WRONG_PASSWORD"
+    }
+
     /// Asks for servers by broadcast on the UDP port `port`; any host can reply. `callback` gets the live servers of
     /// each reply, until it returns `Break` or two seconds have passed.
     pub fn discover_server(

@@ -1,10 +1,12 @@
 """A team's first minutes, without the manual: real names, the first admin's steps, and advice for a guest and for a phone."""
 
 import json
+import subprocess
 
-from tests.harness.browser import ENTER, ESCAPE, IS_FIREFOX, PASSWORD, Case
+from tests.harness.browser import ENTER, ESCAPE, IS_FIREFOX, PASSWORD, TAB, Case
 from tests.harness.doors import ask
 from tests.harness.exports import packed
+from tests.harness.servers import ENV, PROGRAM
 
 
 def value(page, selector):
@@ -72,8 +74,25 @@ class NewTeam(Case):
         chat.wait(leader)
 
         other.own_menu("#leave")
-        other.log_in("Jürgen Groß", PASSWORD)
+        other.js("document.querySelector('#name').value = ''")
+        other.type("#name", "Jürgen Groß")
+        other.press(TAB)
+        self.assertEqual(other.js("return document.activeElement.id"), "password")
+        other.type("#password", PASSWORD + ENTER)
         other.own_menu("#leave")
+        other.js("document.querySelector('#name').value = ''")
+        other.type("#name", "Anna Berg")
+        other.type("#password", PASSWORD + ENTER)
+        other.wait_for("#welcome-error", "your user name always works")
+        in_terminal = [PROGRAM, "client", "--connect", chat.servers[0].address, "--name", "Jürgen Groß"]
+        subprocess.run(in_terminal, input="vom Terminal", text=True, env=ENV | {"ROUNDTABLE_PASSWORD": PASSWORD}, check=True, capture_output=True)
+        admin.wait_for(".message", "vom Terminal")
+
+        admin.click("#step-invite")
+        admin.type("[name=invite] [name=full]", "Jürgen Groß" + ENTER)
+        admin.wait_for("dialog.question", "already has the account @jurgen-gross")
+        admin.press(ESCAPE)
+        admin.press(ESCAPE)
         admin.click("#step-invite")
         admin.click(".sheet .quiet")
         admin.click("[name=invite-many] button")

@@ -51,7 +51,7 @@ class MakeChat(unittest.TestCase):
         self.stop(self.run_until_ready()[0])
         script, screen = self.run_until_ready()
         [code] = re.findall(rf"http://127.0.0.1:{self.ports[0]}/#invitation=admin:(\S+)", screen())
-        self.assertLess(len(screen().splitlines()), 10, screen())
+        self.assertLess(len(screen().splitlines()), 11, screen())
         server = Server("n1", "127.0.0.1", self.folder, self.ports[0])
         self.assertRaises(AssertionError, Client, server, "stranger")
         with socket.create_connection((server.ip, server.port)) as connection:

@@ -92,9 +92,10 @@ impl Response {
     pub(super) fn user_name(hex: &str) -> Self {
         let bytes = hex::decode(hex).ok().filter(|bytes| bytes.len() <= FULL_NAME_BYTES_MAX);
         match bytes.and_then(|bytes| String::from_utf8(bytes).ok()) {
-            Some(full) => {
-                Self::text(200, Name::resembling(&deunicode::deunicode(&full)).to_string())
-            }
+            Some(full) => Self::text(
+                200,
+                Name::resembling(&deunicode::deunicode(&full).replace('\'', "")).to_string(),
+            ),
             None => Self::text(
                 400,
                 format!(

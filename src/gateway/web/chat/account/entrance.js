@@ -99,7 +99,8 @@ export class Entrance {
     if (!password) return this.#enter(name);
     const asTyped = typed && (await logInWithFactor(typed, password));
     const { code, reason, token, name: known } = asTyped && !NO_SUCH_LOGIN.includes(asTyped.code) ? asTyped : await logInWithFactor(name, password, chosen);
-    const advice = code === "WRONG_PASSWORD" && name.includes("@") ? ". An address works only if you have confirmed it at this site; your user name always works" : "";
+    const limit = name.includes("@") ? "An address works only if you have confirmed it at this site" : typed && "A full name works only if your user name was made from it";
+    const advice = code === "WRONG_PASSWORD" && limit ? `. ${limit}; your user name always works` : "";
     if (code) return this.#refuse({ name, code, reason: reason && reason + advice });
     keepForUser(known, { token, usedAt: Date.now(), hasAccount: true });
     await this.#enter(known, { password: chosen ?? password, isShown: true, realName, replaces: Boolean(chosen) });

@@ -39,7 +39,7 @@ export class Welcome {
   // Rejects if a field is wrong.
   async #read() {
     const [typed, password] = [$("name").value.trim(), $("password").value || undefined];
-    if ($("user-part").hidden) return { name: asUserName(typed) ?? (password ? typed : checkedUserName(typed)), password };
+    if (!this.#hasRealName()) return { name: asUserName(typed) ?? (password ? typed : checkedUserName(typed)), password };
     const names = await this.#names.read();
     if (!this.#invitation) return { ...names, typed, password };
     const chosen = $("new-password").value;
@@ -48,10 +48,15 @@ export class Welcome {
     return { ...names, password: this.#invitation, chosen };
   }
 
-  // Without an invitation, one field is enough for a user name or an e-mail address.
-  #showUserName() {
+  // Without an invitation, the field may also have a user name or an e-mail address.
+  #hasRealName() {
     const typed = $("name").value.trim();
-    $("user-part").hidden = !this.#invitation && (typed === "" || hasAddress() || asUserName(typed) !== undefined);
+    return Boolean(this.#invitation) || !(typed === "" || hasAddress() || asUserName(typed));
+  }
+
+  // A login never gets the second field: Tab would lead there, and the password would be typed in plain view.
+  #showUserName() {
+    $("user-part").hidden = !this.#hasRealName() || $("welcome").dataset.asks === "password";
   }
 
   // Shows the form. If a session ended, also shows the reason.
@@ -63,7 +68,7 @@ export class Welcome {
     const wasRefused = code === "PASSWORD_NEEDED" || code === "WRONG_PASSWORD";
     if (wasRefused) this.#invitation = undefined;
     // After a refusal, a real name stays as it was typed.
-    const isTyped = !$("welcome").hidden && !$("user-part").hidden && !$("user-name").readOnly && name === asUserName($("user-name").value);
+    const isTyped = !$("welcome").hidden && this.#hasRealName() && !$("user-name").readOnly && name === asUserName($("user-name").value);
     if (!this.#invitation && !isTyped) this.#names.reset(name);
     if (this.#invitation) this.#ask("new");
     else if (wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");

@@ -8,7 +8,7 @@ import { groupsView } from "./admin_groups.js";
 import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
 import { paged, rowOf, searchField } from "../widgets/paged.js";
-import { importView, namingForm, teamView } from "./admin_team.js";
+import { importView, linkForm, namingForm, teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
@@ -109,6 +109,10 @@ export class Administration {
   /** @param {string} [realName] @param {import("../model/rooms.js").Room} [room] to which the new person is invited, too */
   showInvitation(realName = "", room = undefined) {
     this.sheet.show("Invite a person", () => invitationView(this, realName, room), () => this.showPeople());
+  }
+
+  showLinkForMany() {
+    this.sheet.show("One link for many people", () => [linkForm(this)], () => this.showInvitation());
   }
 
   showNaming() {

@@ -10,6 +10,7 @@ import { newToken } from "../session/errands.js";
 import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
+import { localAdvice } from "./admin_team.js";
 import { factorForms } from "./admin_factor.js";
 
 /**
@@ -43,6 +44,14 @@ async function unused(admin, name) {
   return free;
 }
 
+// An admin who has lost a link may invite the same person again. A second account would make that name ambiguous in mentions.
+async function isAnotherPerson(admin, realName) {
+  const { people = [] } = realName ? await admin.ask("ROSTER", { query: realName }).catch(() => ({})) : {};
+  const same = people.find((person) => person.display_name?.toLowerCase() === realName.toLowerCase());
+  const advice = "For a new link, open that account under People, and choose “Reset password”.";
+  return !same || confirmed(`${isolated(realName)} already has the account @${same.name}. ${advice}`, "Invite another person with this name");
+}
+
 // Makes the `change` of an account with a new invitation as its login, and resolves to the link. The servers get only a hash.
 async function invite(admin, change) {
   const token = await newToken();
@@ -59,9 +68,7 @@ async function invite(admin, change) {
 
 function showLink(admin, { name, realName }, link, ...more) {
   const copy = copyForm(`The link for ${realName ? isolated(realName) : `@${name}`}`, link);
-  const isLocal = /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(link).hostname);
-  const local = isLocal ? " This chat can be reached only from this computer: open the link in another browser, or in a private window." : "";
-  const about = hint(`With it, the person chooses a password. It works once, within 7 days, and is shown only now.${local}`);
+  const about = hint(`With it, the person chooses a password. It works once, within 7 days, and is shown only now.${localAdvice()}`);
   admin.sheet.show("Send this link", () => [copy, about, ...more], () => admin.showPeople());
   invitationPart(admin.ask, name).then((part) => about.after(...part));
 }
@@ -82,6 +89,7 @@ export function invitationView(admin, typed, room) {
     const { name } = person;
     const free = await unused(admin, name);
     if (free !== name) throw new Error(`@${name} is taken. @${free} is free.`);
+    if (!(await isAnotherPerson(admin, person.realName))) return;
     const link = await invite(admin, { kind: "add", name, ...fieldsOf(role.value) });
     // The link must be shown even if the rest is refused. A restricted guest gets no default rooms.
     const faults = [await saveRealName(admin.ask, person)];
@@ -89,7 +97,7 @@ export function invitationView(admin, typed, room) {
     if (needsRoom) await admin.ask("INVITE", { user: name }, room.id).catch(({ reason }) => faults.push(`Not invited to ${room.title}: ${reason}.`));
     showLink(admin, person, link, ...faults.filter(Boolean).map((fault) => element("p", { className: "error" }, fault)));
   };
-  const many = home.isKept ? [button("Make one link for many people", () => admin.showTeam(), "quiet")] : [];
+  const many = home.isKept ? [button("Make one link for many people", () => admin.showLinkForMany(), "quiet")] : [];
   return [form({ name: "invite", verb: "Make the invitation", className: "primary" }, fields, work), ...many];
 }
 

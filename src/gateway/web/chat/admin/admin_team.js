@@ -1,7 +1,7 @@
 // The view in which an admin names the team and its meeting service, and manages the invitation links for many. Also the steps of an import.
 
 import { chatUrl } from "../model/chat_url.js";
-import { choice, command, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
+import { button, choice, command, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
 import { ofAll } from "../model/memory.js";
@@ -10,8 +10,13 @@ import { shortTime } from "../text/times.js";
 
 const DAYS = { 1: "1 day", 7: "7 days", 30: "30 days", 90: "90 days" };
 
+const isLocal = () => /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(chatUrl()).hostname);
+
+/** A further sentence below a link, if no other computer can open that link. */
+export const localAdvice = () => (isLocal() ? " This chat can be reached only from this computer: open the link in another browser, or in a private window." : "");
+
 /** @param {import("./admin.js").Administration} admin */
-function linkForm(admin) {
+export function linkForm(admin) {
   const days = choice("days", DAYS, "7");
   const uses = element("input", { name: "uses", type: "number", min: 1, max: 10_000, value: 50, required: true });
   return form({ name: "invite-many", verb: "Make the link", className: "primary" }, [labelled("It works for", days), labelled("Number of people", uses)], async () => {
@@ -19,7 +24,7 @@ function linkForm(admin) {
     if (!token) throw new Error("Invitations need a page with https.");
     await admin.ask("TEAM", { kind: "invite", id: token.id, lasts_ms: Number(days.value) * 86_400_000, uses: uses.valueAsNumber });
     const copy = copyForm("The link for your team", `${chatUrl()}#invitation=:${token.text}`);
-    admin.sheet.show("Send this link", () => [copy, hint("Anybody who has it can become a member. It is shown only now.")], () => admin.showTeam());
+    admin.sheet.show("Send this link", () => [copy, hint(`Anybody who has it can become a member. It is shown only now.${localAdvice()}`)], () => admin.showTeam());
     return undefined;
   });
 }
@@ -38,10 +43,10 @@ export function importView() {
     element("h3", {}, "1. Get an export"),
     hint("In Slack, an owner opens the workspace’s settings, and chooses “Import/Export Data”. In Mattermost, an admin runs “mmctl export create”."),
     element("h3", {}, "2. Try it in a terminal"),
-    hint("For Mattermost, write mattermost in place of slack. If the cluster has a key, add --key-file."),
+    hint(`For Mattermost, write mattermost in place of slack. ${isLocal() ? "After “make chat”, write target/debug/roundtable in place of roundtable." : "If the cluster has a key, add --key-file."}`),
     command(`roundtable import slack export.zip --connect ${address} --dry-run`),
     element("h3", {}, "3. Import it"),
-    hint("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files, and --same NAME for each person who has an account here, such as you."),
+    hint("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files. If you are anna in the export and admin here, add --same anna=admin, and likewise for others who already have an account."),
   ];
 }
 
@@ -60,6 +65,7 @@ export async function teamView(admin) {
   return [
     namingForm(team),
     form({ name: "meeting", verb: "Save" }, [labelled("Meeting service for calls", url)], saveMeeting),
+    button("Import history", () => admin.showImport(), "quiet"),
     element("h3", {}, "One invitation link for many"),
     linkForm(admin),
     element("ul", { className: "rows" }, ...rows),

@@ -1,12 +1,13 @@
 // Informs users who do not look at the page: through a screen reader, notifications, a sound, the title of the tab and the badge of the app.
 
-import { warn } from "./notice.js";
+import { clearNotice, warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
 import { wordsOf } from "../messages/commands.js";
 import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { keepForAll, ofAll } from "../model/memory.js";
+import { nameOf } from "../model/people.js";
 import { registration } from "./offline.js";
 
 // If more messages arrive at once, only their number is read out.
@@ -76,6 +77,7 @@ export async function offerNotifications(button, switched) {
     }
     keepForAll({ notify: !isNotifying() && (await Notification.requestPermission()) === "granted" });
     if (Notification.permission === "denied") warn("Your browser blocks notifications here. Click the icon beside the address, allow them in the site’s settings, and try again.");
+    else clearNotice();
     show();
     switched();
   };
@@ -115,8 +117,9 @@ export async function notify(title, text, room, open, seq) {
   if (isQuiet(home.card)) return;
   if (ofAll().sound) chime();
   if (!isNotifying()) return;
+  const body = withoutStyles(wordsOf(text)).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
   // It replaces the last one of its room, which is silent without `renotify`.
-  const options = { body: withoutStyles(wordsOf(text)).slice(0, 200), tag: room, renotify: true, data: { seq } };
+  const options = { body: body.slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;
   if (worker?.active) worker.showNotification(title, options);
   else if (canPageNotify()) {
