@@ -191,17 +191,6 @@ impl Core {
         live.map(|(node_id, _)| node_id.clone()).collect()
     }
 
-    /// The lowest version among this server and the other live ones.
-    pub(crate) fn oldest_version(&self) -> &str {
-        let numbers = |version: &&str| -> Vec<u32> {
-            version.split('.').map_while(|number| number.parse().ok()).collect()
-        };
-        let live = self.servers.values().filter(|info| info.is_live());
-        live.map(|info| info.version.as_str()).fold(env!("CARGO_PKG_VERSION"), |oldest, version| {
-            std::cmp::min_by_key(oldest, version, numbers)
-        })
-    }
-
     /// Tells the failure detector which servers are near.
     pub(crate) fn watch_near_servers(&mut self, leader: Option<&NodeId>, step: &Step) {
         let neighbors = [&self.left_neighbor, &self.right_neighbor];

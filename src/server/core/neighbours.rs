@@ -59,6 +59,17 @@ pub struct ServerInfo {
 }
 
 impl ServerInfo {
+    /// The lowest version among this program and the live ones of `others`.
+    pub(crate) fn oldest_version<'a>(others: impl Iterator<Item = &'a Self>) -> &'a str {
+        let numbers = |version: &&str| -> Vec<u32> {
+            version.split('.').map_while(|number| number.parse().ok()).collect()
+        };
+        let versions = others.filter(|info| info.is_live()).map(|info| info.version.as_str());
+        versions.fold(env!("CARGO_PKG_VERSION"), |oldest, version| {
+            std::cmp::min_by_key(oldest, version, numbers)
+        })
+    }
+
     /// A server whose address is known, but that never connected.
     pub fn heard_of(address: &Address) -> Self {
         Self {

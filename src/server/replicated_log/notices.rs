@@ -10,7 +10,7 @@ use super::queries::events::EventReaders;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
 use crate::domain::content::{Accepts, Liveness, ServerStatus, Visits};
-use crate::domain::{Frame, Index, Kind, Message};
+use crate::domain::{Frame, Index, Kind, Message, NodeId};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::messages::revisions::as_update;
 use crate::server::chat_state::store::Read;
@@ -108,19 +108,24 @@ impl Listeners {
 
     /// Sends the list of servers if one has come, gone, moved, failed or recovered, or if their lowest version has changed.
     /// The batches spread these writes.
-    pub(super) fn tell_changed_servers(&mut self, core: &Core, step: &Step) {
+    pub(super) fn tell_changed_servers(
+        &mut self,
+        own: &NodeId,
+        servers: Vec<ServerStatus>,
+        oldest: &str,
+        step: &Step,
+    ) {
         let lasting = |server: ServerStatus| {
             let state =
                 if server.state == Liveness::Dead { Liveness::Dead } else { Liveness::Alive };
             ServerStatus { state, last_heartbeat_ms: None, healthy: None, ..server }
         };
-        let servers: Vec<_> = core.server_statuses(step).into_iter().map(lasting).collect();
-        let oldest = core.oldest_version();
+        let servers: Vec<_> = servers.into_iter().map(lasting).collect();
         if servers == self.servers && oldest == self.oldest_version {
             return;
         }
         let content = json!({ "servers": servers, "operation": { "oldest_version": oldest } });
-        let notice = Message::of(Kind::Status, core.server_id.as_str()).with_content(&content);
+        let notice = Message::of(Kind::Status, own.as_str()).with_content(&content);
         (self.servers, self.oldest_version) = (servers, oldest.into());
         let conns = self.accepted.keys().copied().filter(|conn| self.accepts(*conn, Kind::Status));
         let conns: Vec<_> = conns.collect();

@@ -14,6 +14,7 @@ use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
 use crate::server::core::limits::SHORT_BYTES;
+use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
 use crate::server::core::{Handled, Request};
 use crate::server::engine::Reader;
@@ -208,7 +209,7 @@ impl ServerNode {
             limits: self.limits(step),
             operation: Operation {
                 chat_url: self.core.limits.chat_url.clone(),
-                oldest_version: Some(self.core.oldest_version().into()),
+                oldest_version: Some(ServerInfo::oldest_version(self.core.servers.values()).into()),
                 ..self.core.limits.operation.clone()
             },
             missing_files: 0,

@@ -46,7 +46,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         LoginRequest::Show { name } => return show(&engine.storage, core, request, &name),
         LoginRequest::Invited { name, token } => {
-            return show_invited(&engine.storage, core, request, &name, &token);
+            let shown = invited_as(&engine.storage, request, &name, &token)?;
+            request.reply(core, &json!({ "kind": "invited", "display_name": shown }));
+            return Ok(());
         }
         LoginRequest::Depart { name, token } => {
             return move_code::depart(engine, core, request, name, &token);
@@ -124,14 +126,13 @@ fn show(storage: &ReplicatedStorage, core: &Core, request: Request, name: &str) 
     Ok(())
 }
 
-/// A wrong token and an unknown name get the same refusal.
-fn show_invited(
-    storage: &ReplicatedStorage,
-    core: &Core,
+/// The display name of the account with the invitation `token`. A wrong token and an unknown name get the same refusal.
+fn invited_as<'a>(
+    storage: &'a ReplicatedStorage,
     request: Request,
     name: &str,
     token: &str,
-) -> Handled {
+) -> Handled<&'a str> {
     let (token, now_ms) = (Token::parse(token), token_time_ms(storage, request.step));
     let account = storage
         .account(name)
@@ -139,8 +140,7 @@ fn show_invited(
         .ok_or_else(|| RequestError::WrongPassword {
             message_id: request.msg.message_id.clone(),
         })?;
-    request.reply(core, &json!({ "kind": "invited", "display_name": account.display_name }));
-    Ok(())
+    Ok(&account.display_name)
 }
 
 fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {

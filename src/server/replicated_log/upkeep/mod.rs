@@ -23,6 +23,7 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
+use crate::server::core::neighbours::ServerInfo;
 use crate::server::step::Step;
 
 pub(super) mod clocks;
@@ -133,7 +134,9 @@ impl LogEngine {
             // Hints can wait until a crowd has logged in.
             if !core.agenda.holds_absence(step.now) {
                 self.listeners.watching.tell_changes(&self.storage, core, step);
-                self.listeners.tell_changed_servers(core, step);
+                let servers = core.server_statuses(step);
+                let oldest = ServerInfo::oldest_version(core.servers.values());
+                self.listeners.tell_changed_servers(&core.server_id, servers, oldest, step);
             }
             self.keeper().outlive_broken_snapshots();
         }
