@@ -172,6 +172,7 @@ pub(crate) struct Link {
 /// HOME, the answer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct HomeAnswer {
     pub(crate) team: String,
     /// The file of each of the team's emoji.
