@@ -24,7 +24,7 @@ pub(crate) const STAGES: &[Stage] = &[
     stage!("spread": own_post, post_of_another),
     stage!("order": duplicate, gap),
     stage!("prune": pruned_by_a_neighbour, pruned_by_a_duplicate, old_duplicate, post_on_a_lazy_link),
-    stage!("graft": late_post, post_in_time, repeated_offers, offer_by_a_gap, silent_neighbour),
+    stage!("graft": late_post, post_in_time, repeated_offers, offer_by_a_gap, silent_neighbour, offer_after_a_graft),
     stage!("catch-up": graft_of_a_neighbour),
     stage!("compare": progress),
     Stage { name: "network", runs: Runs::Seeds(60), play: network },
@@ -232,6 +232,14 @@ fn silent_neighbour(scene: &mut Scene) -> Outcome {
     scene.receive(3, offer(1)).receive(2, offer(1)).wait(LONGER);
     scene.must_send("one neighbour is asked at a time, the earliest first", &[(3, graft(0))])?;
     scene.wait(GRAFT_AFTER).must_send("without an answer, the next one is asked", &[(2, graft(0))])
+}
+
+fn offer_after_a_graft(scene: &mut Scene) -> Outcome {
+    scene.receive(2, offer(1)).wait(LONGER).wait(GRAFT_AFTER / 2).receive(3, offer(1));
+    scene
+        .wait(GRAFT_AFTER * 3 / 4)
+        .must_send("without offers, the timer does not start again", &[])?;
+    scene.wait(GRAFT_AFTER / 2).must_send(REPAIRS, &[(3, graft(0))])
 }
 
 fn graft_of_a_neighbour(scene: &mut Scene) -> Outcome {
