@@ -19,7 +19,7 @@ COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test textbooks-test labs-check textbook-raft-sim handout-check
-.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test textbook-copy-test
+.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test playground-sim textbook-copy-test
 
 ##@ For students
 
@@ -79,8 +79,11 @@ course-test: ## check the graders of the textbook's labs and of the projects, an
 	@for lab in framing vector-clock hold-back failure-detector election total-order gossip; do $(COURSE) check $$lab || exit 1; done
 	@$(MAKE) --no-print-directory projects-check handout-check
 
-playground-test: playground ## play each story in Chromium, check its captions, and compare it with the native run
+playground-test: playground ## play each story and challenge in Chromium, and compare the stories with the native run
 	$(UNITTEST) course/playground/tests
+
+playground-sim: ## check 1,000 random runs of the playground's Raft with all rules, and 500 with one removed
+	RUNS=1000 cargo test --locked --package playground --lib random_runs -- --nocapture
 
 textbooks-test: ## run the tests of all four small programs, and of the labs' grader
 	cargo test --locked --package 'textbook*'

@@ -3,6 +3,8 @@
 # A project and one of its stages.
 PROJECT =
 STAGE =
+# For `make projects-bench`: another build of the grader.
+BASELINE =
 
 .PHONY: project projects-check projects-test projects-verdicts projects-bench project-grader course-verdicts
 
@@ -19,6 +21,7 @@ projects-check: projects-test ## check that each stage of the projects passes th
 	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
 
 projects-test: project-grader ## test the simulator of the Raft project, and the replay page in Chromium
+	@cargo build --quiet --locked --package textbook-raft
 	$(UNITTEST) course/projects/tests
 
 projects-verdicts: project-grader ## grade a wrong solution for each clause, and the right ones, ROUNDS=1 times; ONLY= selects by name
@@ -27,8 +30,8 @@ projects-verdicts: project-grader ## grade a wrong solution for each clause, and
 course-verdicts: projects-verdicts labs-check ## grade every wrong solution of the course; course-test takes a sample of them
 	@$(COURSE) check-projects '$(or $(ROUNDS),1)' --all
 
-projects-bench: project-grader ## time one Raft with processes and in the simulator
-	@python3 -B course/projects/tests/bench.py
+projects-bench: project-grader ## time one Raft with processes and in the simulator; BASELINE= compares with another grader
+	@python3 -B course/projects/tests/bench.py $(if $(BASELINE),$(call quote,$(BASELINE)))
 
 project-grader:
 	@cargo build --quiet --locked --package project-grader

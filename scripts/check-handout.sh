@@ -7,7 +7,7 @@ root=$(pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 make --no-print-directory handout "TO=$folder/handout"
-if grep -qs 'fn handle_' "$folder/handout/playground.html"; then
+if grep -qs -e 'fn handle_' -e 'self\.durable' "$folder/handout/playground.html"; then
     echo "the handout's playground shows solutions" >&2
     exit 1
 fi

@@ -1,9 +1,9 @@
-//! Copies two cores into a form that `include!` accepts. `src/cores.rs` says why.
+//! Copies three cores into a form that `include!` accepts. `src/cores.rs` says why.
 
 use std::path::Path;
 use std::{env, fs, io};
 
-const FILES: [&str; 8] = [
+const FILES: [&str; 9] = [
     "raft/src/consensus/mod.rs",
     "raft/src/consensus/durable.rs",
     "raft/src/consensus/election.rs",
@@ -12,6 +12,7 @@ const FILES: [&str; 8] = [
     "raft/src/consensus/snapshots.rs",
     "raft/src/consensus/tests.rs",
     "gossip/src/plumtree.rs",
+    "src/server/failure_detector.rs",
 ];
 
 fn main() -> io::Result<()> {
@@ -23,6 +24,14 @@ fn main() -> io::Result<()> {
         let mut code = fs::read_to_string(&source)?.replace("//!", "//");
         if file.starts_with("gossip") {
             code = code.replace("crate::message::", "crate::cores::gossip::message::");
+        }
+        if file.starts_with("src") {
+            // `cores.rs` supplies its `Instant`, and its tests need the real one.
+            code.truncate(code.find("#[cfg(test)]").unwrap_or(code.len()));
+            code = code
+                .replace("{Duration, Instant}", "Duration")
+                .replace("use crate::", "use textbook::");
+            code = code.replace("use super::", "use textbook::server::");
         }
         fs::write(Path::new(&out).join(source.file_name().unwrap_or_default()), code)?;
     }

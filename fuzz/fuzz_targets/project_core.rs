@@ -5,13 +5,13 @@
 
 #[path = "../../textbook/raft/src/message.rs"]
 mod message;
-#[path = "../../course/projects/src/raft/simulation"]
-mod simulation {
+#[path = "../../course/projects/src/checks"]
+mod checks {
     pub mod lines;
 }
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
-    if let Ok(simulation::lines::Output { save: Some(saved), commit, .. }) =
+    if let Ok(checks::lines::Output { save: Some(saved), commit, .. }) =
         serde_json::from_slice(data)
     {
         assert_eq!(saved.term_at(commit).is_some(), commit <= saved.last().1);

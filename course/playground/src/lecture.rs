@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 pub(crate) const STYLE: &str = include_str!("page/lecture.css");
 pub(crate) const MARKUP: &str = include_str!("page/lecture.html");
-pub(crate) const SCRIPTS: [&str; 8] = [
+pub(crate) const SCRIPTS: [&str; 10] = [
     include_str!("page/run.js"),
     include_str!("page/film.js"),
     include_str!("page/shapes.js"),
@@ -12,6 +12,8 @@ pub(crate) const SCRIPTS: [&str; 8] = [
     include_str!("page/logs.js"),
     include_str!("page/threads.js"),
     include_str!("page/workbench.js"),
+    include_str!("page/menu.js"),
+    include_str!("page/challenge.js"),
     include_str!("page/lecture.js"),
 ];
 

@@ -2,14 +2,25 @@
 //!
 //! ```text
 //!       page/*.js ─▶ exports ─┬─▶ Playground ─▶ World ─▶ Node (one for each program) ─▶ its core
-//!                    main.rs ─┘   commands      network and time
+//!                    main.rs ─┘   commands      network and time     │
+//!                                                             ▼
+//!                                                          Monitor ─▶ the grader's checks
 //! ```
 //!
 //! The program also records the story of the threads, from real servers: see `threads/`.
 
+mod address;
+#[path = "../../projects/src/checks/mod.rs"]
+#[allow(
+    dead_code,
+    unused_imports,
+    reason = "only the grader of processes and the simulator use some parts"
+)]
+mod checks;
 mod cores;
 mod exports;
 mod programs;
+mod rules;
 #[cfg(test)]
 mod tests;
 mod world;
@@ -17,7 +28,8 @@ mod world;
 // The small Raft's files find each other through `crate::`.
 use cores::consensus;
 use cores::raft::{message, message_storage};
-use serde_json::Value;
+use rules::Removed;
+use serde_json::{Value, json};
 use textbook::domain::names;
 use world::commands::number;
 use world::{Result, World};
@@ -27,18 +39,39 @@ use world::{Result, World};
 #[non_exhaustive]
 pub struct Playground {
     world: Option<World>,
+    /// The rule that the run's challenge is about.
+    challenge: Option<Removed>,
 }
 
 impl Playground {
     /// Obeys one line. Returns the new steps as the replay page takes them, and the state of the network.
     pub fn run(&mut self, line: &str) -> Result<Value> {
         let words: Vec<_> = line.split_whitespace().collect();
-        if let ["start", program, seed] = words[..] {
-            let mut rng = fastrand::Rng::with_seed(number(seed)?);
-            let nodes = programs::nodes(program, &mut rng)?;
-            return Ok(self.world.insert(World::new(nodes, rng)).report());
-        }
+        let (world, challenge) = match words[..] {
+            ["pack", ..] => {
+                return Ok(
+                    json!({ "packed": address::pack(line.trim_start()["pack".len()..].trim())? }),
+                );
+            }
+            ["unpack", ..] => {
+                return Ok(json!({ "lines": address::unpack(&words[1..].join(" "))? }));
+            }
+            ["start", program, seed] => (programs::start(program, number(seed)?)?, None),
+            ["start", name, seed, mode @ ("without" | "with"), "rule"] => {
+                let rule = Removed::of_challenge(name)?;
+                (programs::start_challenge(rule, mode == "without", number(seed)?)?, Some(rule))
+            }
+            _ => return self.obey(line, &words),
+        };
+        self.challenge = challenge;
+        Ok(self.world.insert(world).report())
+    }
+
+    fn obey(&mut self, line: &str, words: &[&str]) -> Result<Value> {
         let world = self.world.as_mut().ok_or("Begin with `start PROGRAM SEED`.")?;
+        if let Some((rule, verb)) = self.challenge.zip(words.first()) {
+            rule.allows(verb)?;
+        }
         if let ["say", _, ref text @ ..] = words[..]
             && !text.is_empty()
         {

@@ -1,5 +1,6 @@
 //! Writes the playground's page, or runs its commands natively.
 
+mod challenges;
 mod lecture;
 #[path = "../../projects/src/replay/page.rs"]
 mod page;
@@ -101,7 +102,8 @@ fn write_page(module: &str, file: &str, has_code: bool) -> Result<()> {
         story["recording"] = record(story["text"].as_str().unwrap_or_default())?;
     }
     let module = data_encoding::BASE64.encode(&module);
-    let data = json!({ "module": module, "programs": programs, "stories": stories });
+    let challenges = challenges::all(has_code)?;
+    let data = json!({ "module": module, "programs": programs, "stories": stories, "challenges": challenges });
     let script = lecture::SCRIPTS.concat();
     let html = page::html(&data.to_string(), lecture::STYLE, lecture::MARKUP, &script);
     let folder = Path::new(file).parent().map_or(Ok(()), fs::create_dir_all);

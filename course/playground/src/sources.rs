@@ -12,7 +12,16 @@ use crate::Result;
 ///
 /// A handout shows these lines too, so they must not be part of a lab's solution.
 pub(crate) fn excerpt(file: &str, anchor: &str, before: usize, after: usize) -> Result<Value> {
-    let file = format!("textbook/src/{file}");
+    let quoted = quote(&format!("src/{file}"), anchor, before, after)?;
+    if quoted["solves"] == true {
+        return Err(format!("The lines around `{anchor}` solve a lab.").into());
+    }
+    Ok(quoted)
+}
+
+/// The same for any lines of a file in `textbook/`. The field `solves` says whether they belong to a lab.
+pub(crate) fn quote(file: &str, anchor: &str, before: usize, after: usize) -> Result<Value> {
+    let file = format!("textbook/{file}");
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(&file);
     let text = fs::read_to_string(path).map_err(|error| format!("{file}: {error}"))?;
     let lines: Vec<_> = text.lines().collect();
@@ -21,14 +30,14 @@ pub(crate) fn excerpt(file: &str, anchor: &str, before: usize, after: usize) -> 
     let (first, last) =
         (marked.saturating_sub(before), marked.saturating_add(after).min(lines.len() - 1));
     let count = |mark, lines: &[&str]| lines.iter().filter(|line| line.contains(mark)).count();
-    if count("// LAB ", &lines[..=last]) > count("// END LAB", &lines[..first]) {
-        return Err(format!("The lines around `{anchor}` solve a lab.").into());
-    }
+    let solves = count("// LAB ", &lines[..=last]) > count("// END LAB", &lines[..first]);
     let shown = &lines[first..=last];
     let indents = shown.iter().filter_map(|line| line.find(|letter| letter != ' '));
     let indent = indents.min().unwrap_or_default();
     let shown: Value = shown.iter().map(|line| line.get(indent..).unwrap_or_default()).collect();
-    Ok(json!({ "file": file, "first": first + 1, "marked": marked + 1, "lines": shown }))
+    Ok(
+        json!({ "file": file, "first": first + 1, "marked": marked + 1, "lines": shown, "solves": solves }),
+    )
 }
 
 /// The code of each method, by `FILE: NAME`. The methods of its file that it calls follow it.

@@ -161,3 +161,83 @@ fn nobody_wins_while_the_servers_disagree_on_the_ring() {
         .map(|line| playground.run(line).unwrap().to_string());
     assert!(!reports[2].contains("LEADER") && reports[4].contains("LEADER n5"));
 }
+
+#[test]
+fn the_stories_of_split_brains_name_their_property_and_the_others_none() {
+    for entry in std::fs::read_dir(format!("{}/stories", env!("CARGO_MANIFEST_DIR"))).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.file_stem().unwrap().to_str().unwrap();
+        let (program, expected) = match name {
+            "threads" => continue,
+            "election" => (name, json!("One Leader")),
+            "total-order" => (name, json!("Total Order")),
+            _ => (if name.starts_with("raft") { "raft" } else { name }, Value::Null),
+        };
+        let (mut playground, story) =
+            (Playground::default(), std::fs::read_to_string(&path).unwrap());
+        let lines = format!("start {program} 1\n{story}");
+        let end = lines.lines().map(|line| playground.run(line).unwrap()).last().unwrap();
+        assert_eq!(end["violation"]["property"], expected, "{name}: {}", end["violation"]);
+    }
+}
+
+#[test]
+fn a_refusal_says_why_and_an_append_names_its_previous_entry() {
+    let mut playground = Playground::default();
+    let mut labels = |lines: &str| {
+        let report = lines.split(", ").map(|line| playground.run(line).unwrap()).last().unwrap();
+        let steps = report["steps"].as_array().unwrap().iter();
+        let sent = steps.filter_map(|step| step["sends"][0]["label"].as_str());
+        sent.collect::<Vec<_>>().join(" | ").replace('\n', " ")
+    };
+    assert_eq!(labels("start raft 1, timeout n1, timeout n2, deliver n1 n2"), "No voted for n2");
+    assert_eq!(
+        labels("start raft 1, timeout n1, wait 390, say n1 Tea"),
+        "Append #2 Tea prev #1 t1"
+    );
+    assert_eq!(labels("deliver n1 n2, timeout n3, deliver n3 n2"), "No log too old");
+    assert_eq!(labels("deliver n1 n3"), "Refused old term 1");
+    assert_eq!(labels("timeout n2, deliver n2 n4 n2 n5 n2, deliver n2 n4"), "Refused lacks #2 t1");
+}
+
+/// Makes random moves among `nodes` nodes, and returns the last report.
+fn random_run(start: &str, nodes: u8, seed: u64) -> Value {
+    let moves = "say A hi, say A hi, say B ho, read A, kill A, restart A, restart B, timeout A, cut A B, mend A B, \
+        mend B A, hold A B, lose A B, deliver A B #2, deliver A all A, deliver all all, step, wait 120";
+    let (mut rng, mut playground) = (fastrand::Rng::with_seed(seed), Playground::default());
+    let (moves, mut report) =
+        (moves.split(", ").collect::<Vec<_>>(), playground.run(start).unwrap());
+    for _ in 0..200 {
+        let [a, b] = [(); 2].map(|()| format!("n{}", rng.u8(1..=nodes)));
+        let line = rng.choice(&moves).unwrap().replace('A', &a).replace('B', &b);
+        report = playground.run(&line).unwrap_or(report);
+    }
+    report
+}
+
+/// `make playground-sim` sets `RUNS` to 1,000.
+#[test]
+fn with_all_rules_random_runs_of_raft_violate_nothing() {
+    let runs = std::env::var("RUNS").map_or(10, |count| count.parse().unwrap());
+    for seed in 0..runs {
+        let (start, nodes) = match seed % 2 {
+            0 => (format!("start raft {seed}"), 5),
+            _ => (format!("start old-terms {seed} with rule"), 3),
+        };
+        assert_eq!(random_run(&start, nodes, seed)["violation"], Value::Null, "{start}");
+    }
+    println!("{runs} runs without a violation");
+}
+
+/// A core that lacks a rule reaches states that its code does not expect, and must not panic in them.
+#[test]
+fn without_a_rule_random_runs_of_raft_are_noticed() {
+    let runs = std::env::var("RUNS").map_or(4, |count| count.parse::<u64>().unwrap() / 10);
+    let mut noticed = 0;
+    for name in ["unsaved-vote", "any-log", "no-consistency-check", "old-terms", "unconfirmed-read"]
+    {
+        let run = |seed| random_run(&format!("start {name} {seed} without rule"), 3, seed);
+        noticed += (0..runs).map(run).filter(|end| end["violation"].is_object()).count();
+    }
+    assert!(noticed >= 5, "{noticed}");
+}

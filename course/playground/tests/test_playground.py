@@ -1,43 +1,34 @@
 """Chromium opens the playground from a file. `make playground-test` builds it first; SCREENSHOTS=FOLDER keeps pictures."""
 
-import contextlib
-import itertools
 import json
-import os
 import subprocess
-import tempfile
 from pathlib import Path
 
-from tests.harness.browser import ENTER, SCREENSHOTS, TAB, Browser, Case
+from viewer import (
+    DOWN,
+    END,
+    HOME,
+    LEFT,
+    LOOK,
+    PAGE_DOWN,
+    PAGE_UP,
+    RIGHT,
+    TARGET,
+    Viewer,
+    holds,
+)
 
-TARGET = Path(os.environ.get("CARGO_TARGET_DIR", "target")).resolve()
+from tests.harness.browser import ENTER, SCREENSHOTS, TAB
+
 ROOT = Path(__file__).parents[3]
 STORIES = {file.stem: file.read_text(encoding="utf-8") for file in (ROOT / "course/playground/stories").iterdir()}
-VISITS = itertools.count()
-PAGE_UP, PAGE_DOWN, END, HOME, LEFT, RIGHT, DOWN = "\ue00e", "\ue00f", "\ue010", "\ue011", "\ue012", "\ue014", "\ue015"
-
-# What a spectator sees: the texts of each part that is wholly on the screen, and the sizes that they are drawn in.
-LOOK = """
-const isSeen = (one) => {
-  const { left, top, right, bottom, width, height } = one.getBoundingClientRect();
-  return one.checkVisibility() && width + height > 0 && left >= 0 && top >= 0 && right <= innerWidth && bottom <= innerHeight;
-};
-const [parts, caption] = [{}, document.querySelector("#caption")];
-for (const part of [...document.querySelectorAll("#stage [data-part]")].filter(isSeen)) {
-  const titles = [...part.querySelectorAll("[title]")].map((one) => one.title);
-  const texts = [...part.querySelectorAll("title, text")].map((one) => one.textContent);
-  parts[part.dataset.part] = [parts[part.dataset.part], ...titles, ...texts, part.textContent].join(" | ");
-}
-const texts = [...document.querySelectorAll("#network text")];
-return {
-  parts,
-  caption: caption.textContent,
-  address: location.hash,
-  picture: document.querySelector("#stage").innerHTML,
-  problem: document.querySelector("#problem").textContent,
-  clipped: [...texts.filter((one) => one.textContent && !isSeen(one)), ...[caption].filter((one) => one.scrollHeight > one.clientHeight)].map((one) => one.textContent),
-  smallest: Math.min(...texts.map((one) => Number.parseFloat(getComputedStyle(one).fontSize) * one.getScreenCTM().a)),
-};
+CUT_OFF = "return [...document.querySelectorAll('#logs .entry > *')].filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent)"
+# The nodes and messages whose centres lie under something else.
+COVERED = """
+return [...document.querySelectorAll(".node > .body, .message:not(.lost) > rect")].filter((one) => {
+  const { x, y, width, height } = one.getBoundingClientRect();
+  return !one.parentNode.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+}).map((one) => one.parentNode.dataset.part);
 """
 
 
@@ -49,12 +40,6 @@ def caption_of(part):
     return ("Predict: " if part[0].startswith("?") else "") + part[0][2:]
 
 
-def holds(claim, look):
-    """A claim is `= PART: TEXT`, or `= PART: no TEXT`."""
-    part, text = claim[2:].split(": ", 1)
-    return (text.removeprefix("no ") in look["parts"].get(part, "")) != text.startswith("no ")
-
-
 def native(program, seed, commands):
     """The steps since the last start."""
     output = subprocess.check_output([TARGET / "debug/playground", "run", program, seed], input=commands.encode())
@@ -62,40 +47,7 @@ def native(program, seed, commands):
     return steps[max(index for index, step in enumerate(steps) if step["text"] == "All nodes start") :]
 
 
-class Playground(Case):
-    @classmethod
-    def setUpClass(cls):
-        home = Path(cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
-        cls.page = cls.enterClassContext(contextlib.closing(Browser(home))).start()
-
-    def open(self, address, is_phone=False, motion="reduce", file=TARGET / "playground.html"):
-        width, height = (390, 780) if is_phone else (1280, 720)
-        self.page.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=is_phone)
-        self.page.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": motion}])
-        # With only a new fragment, the browser would keep the old page.
-        self.page.go(f"{file.as_uri()}?{next(VISITS)}#{address}")
-        self.page.wait_for("#network text")
-        return self.page
-
-    def press(self, *keys):
-        actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
-        self.page.call("/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
-        return self.look()
-
-    def point(self, selector, pointer="mouse"):
-        x, y = self.page.js("const box = document.querySelector(arguments[0]).getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]", selector)
-        actions = [{"type": "pointerMove", "x": round(x), "y": round(y)}, {"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0}]
-        self.page.call("/actions", {"actions": [{"type": "pointer", "id": pointer, "parameters": {"pointerType": pointer}, "actions": actions}]})
-
-    def look(self):
-        return self.page.js(LOOK)
-
-    def sees(self, *claims):
-        self.page.until(f"{claims}", lambda: all(holds(f"= {claim}", self.look()) for claim in claims))
-
-    def choose(self, select, value):
-        self.page.js("const list = document.getElementById(arguments[0]); list.value = arguments[1]; list.dispatchEvent(new Event('change'))", select, value)
-
+class Playground(Viewer):
     def card(self, node):
         return self.page.texts(f".server[data-name={node}]")[0]
 
@@ -114,7 +66,7 @@ class Playground(Case):
 
     def test_the_keyboard_plays_every_story_and_each_caption_names_what_happens(self):
         page = self.open("story=threads")
-        names = page.js("return [...document.querySelector('#story').options].map((option) => option.value)")
+        names = page.js("return [...document.querySelectorAll('#story [label=Stories] option')].map((option) => option.value)")
         self.assertCountEqual(names, STORIES)
         # The page looks after each key, which costs far less than a question from here after each.
         page.js(f"window.looks = []; addEventListener('keyup', () => looks.push((() => {{ {LOOK} }})()))")
@@ -163,8 +115,11 @@ class Playground(Case):
         self.point("[data-part='n1>n3'] rect")
         page.click("[data-verb=lose]")
         self.sees("n1>n3: lost")
-        for selector, claim in [("n2-n3", "n2-n3: cut"), ("n2-n3", "n2-n3: no cut"), ("n3", "n3: down"), ("n3", "n3: carol#2")]:
-            self.point(f"[data-part={selector}] :is(.body, .target)")
+        for claim in ("n2-n3: cut", "n2-n3: no cut"):
+            self.point("[data-part=n2-n3] .target")
+            self.sees(claim)
+        for verb, claim in [("kill", "n3: down"), ("restart", "n3: carol#2")]:
+            self.pick("n3", verb)
             self.sees(claim)
         page.click("#write")
         self.press(RIGHT, RIGHT)
@@ -177,7 +132,7 @@ class Playground(Case):
         page = self.open("raft-election&step=11")
         self.point("#previous")
         self.assertEqual(self.press(" ")["address"], "#story=raft-election&step=11")
-        self.point("[data-part=n3] .body")
+        self.pick("n3", "kill")
         own = self.press(RIGHT)
         self.assertIn("is now a candidate", own["caption"])
         self.assertEqual(self.press(LEFT, LEFT, RIGHT, RIGHT), own)
@@ -259,7 +214,7 @@ class Playground(Case):
                 self.assertEqual([claim for claim in claims if not holds(claim, look)] + look["clipped"], [], story)
                 self.assertLessEqual(page.js("return document.documentElement.scrollWidth"), 390)
         self.choose("story", "raft")
-        self.point("[data-part=n1] .body", "touch")
+        self.pick("n1", "kill", "touch")
         self.sees("n1: down")
 
     def test_on_a_phone_one_writes_delays_cuts_and_kills_and_text_stays_text(self):
@@ -310,3 +265,47 @@ class Playground(Case):
         self.press("d")
         self.assertEqual(page.texts("#source > *"), ["replication.rs: propose", ""])
         self.assertNotIn("fn handle_", file.read_text(encoding="utf-8"))
+        for line in ("is_up_to_date", "is_causally_ready(", "self.durable"):
+            self.assertNotIn(line, file.read_text(encoding="utf-8"))
+        page = self.open("challenge=hold-back", file=file)
+        page.click("#solution")
+        self.press(END, RIGHT, END)
+        page.wait_for("#advice", "No harm")
+        self.assertFalse(page.shows("#guard"))
+
+    def test_free_play_stays_readable_with_ten_entries_and_many_messages(self):
+        for is_phone in (False, True):
+            page = self.open("story=raft-cut-off-leader&step=8", is_phone)
+            self.pick("n1", "say")
+            self.sees("n1 log: 3 Tea uncommitted", "n4 log: next 4")
+            page.js("for (let count = 0; count < 7; count++) document.getElementById('write').click()")
+            self.sees("n3 log: 1 no-op", "n3 log: 10 Jam", "n3>n4: ×7")
+            self.assertEqual([self.look()["clipped"], page.js(CUT_OFF), page.js(COVERED)], [[], [], []])
+            page.js("for (let count = 0; count < 3; count++) document.getElementById('write').click()")
+            self.sees("n1 log: ends at index 3")
+
+    def test_an_append_shows_its_previous_entry_and_a_refusal_its_reason(self):
+        for address, claim in [
+            ("raft-replication&step=2", "n1>n2: prev #1 t1"),
+            ("raft&step=5", "n2>n5: Nolog too old"),
+            ("raft&step=10", "n3>n1: lacks #2 t1"),
+            ("raft-cut-off-leader&step=11", "n4>n1: Refusedold term 1"),
+        ]:
+            self.open(address)
+            self.sees(claim)
+
+    def test_an_own_run_has_an_address_and_a_damaged_or_overlong_one_is_named(self):
+        page = self.open("story=raft-replication&step=2")
+        self.pick("n1>n2", "hold")
+        self.pick("n5", "kill")
+        self.pick("n1", "say")
+        own = self.press(RIGHT, RIGHT)
+        self.open(own["address"][1:])
+        self.assertEqual(self.look(), own)
+        self.assertEqual(self.press(*[LEFT] * 5)["address"], "#story=raft-replication&step=2")
+        for address, problem in [(own["address"][:-4], "damaged"), ("run=", "damaged"), ("run=" + "A" * 8001, "too long")]:
+            page.js("document.getElementById('problem').textContent = ''; location.hash = arguments[0]", address)
+            page.wait_for("#problem", problem)
+        self.open("causal")
+        page.js("for (const _ of 'ab') { document.getElementById('text').value = 'x'.repeat(4000); document.getElementById('send').click(); }")
+        page.wait_for("#problem", "too long for an address")

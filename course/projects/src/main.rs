@@ -5,6 +5,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "it watches processes in real time")]
 
+mod checks;
 mod harness;
 mod node;
 mod raft;
@@ -16,7 +17,8 @@ use std::process::{Command, ExitCode, Stdio};
 use std::{env, thread};
 
 use harness::{Outcome, Protocol, Stage};
-// The playground's files find Raft's messages through `crate::`.
+// The files that the playground shares find Raft's messages through `crate::`.
+use raft::simulation::traffic::Traffic;
 use raft::{message, simulation};
 use replay::Failure;
 use serde_json::{Value, json};
@@ -62,6 +64,13 @@ struct Options<'a> {
     /// Whether the command line names the seeds.
     has_seeds: bool,
     program: Option<&'a [String]>,
+}
+
+/// What a stage has found.
+#[derive(Default)]
+struct Findings {
+    failure: Option<Failure>,
+    traffic: Option<Traffic>,
 }
 
 impl Options<'_> {
@@ -120,14 +129,19 @@ impl Options<'_> {
     }
 
     /// Prints the end of the report, and returns whether it is a pass.
-    fn conclude(&self, stages_passed: &[&str], failure: Option<Failure>) -> bool {
+    fn conclude(&self, stages_passed: &[&str], findings: Findings) -> bool {
+        let Findings { failure, traffic } = findings;
         let passed = failure.is_none();
         if self.as_json {
-            let report =
+            let mut report =
                 json!({"passed": passed, "stages_passed": stages_passed, "failure": failure});
+            if let Some(traffic) = traffic {
+                report["traffic"] = json!(traffic);
+            }
             println!("{report:#}");
-        } else if let Some(failure) = failure {
-            println!("\n{failure}");
+        } else {
+            traffic.inspect(|traffic| println!("\n{traffic}"));
+            failure.inspect(|failure| println!("\n{failure}"));
         }
         passed
     }
@@ -138,11 +152,11 @@ fn runs() -> PathBuf {
     env::var_os("CARGO_TARGET_DIR").map_or("target".into(), PathBuf::from).join("runs")
 }
 
-/// Runs the chosen stages until one fails. `play` returns the failure of one stage.
+/// Runs the chosen stages until one fails. `play` runs one stage.
 fn grade<M: Protocol>(
     stages: &[Stage<M>],
     options: &Options,
-    play: impl Fn(&Stage<M>, &[String], &Options) -> Outcome<Option<Failure>>,
+    play: impl Fn(&Stage<M>, &[String], &Options) -> Outcome<Findings>,
 ) -> Outcome<bool> {
     // Grades from before the stages 0 and 5 to 7 existed stay comparable: those count only on request.
     let counts = |stage: &Stage<M>| match options.stage {
@@ -156,22 +170,24 @@ fn grade<M: Protocol>(
     let has_processes = |stage: &Stage<M>| counts(stage) && !stage.scenarios.is_empty();
     let needs_frames =
         stages.iter().any(has_processes) && options.only.is_empty() && !options.has_seeds;
-    let (program, mut stages_passed) = (options.program()?, Vec::new());
+    let (program, mut stages_passed, mut traffic) = (options.program()?, Vec::new(), None);
     for stage in stages.iter().filter(|stage| counts(stage) || stage.number == 0 && needs_frames) {
-        if let Some(failure) = play(stage, &program, options)? {
-            return Ok(options.conclude(&stages_passed, Some(failure)));
+        let findings = play(stage, &program, options)?;
+        traffic = traffic.or(findings.traffic);
+        if findings.failure.is_some() {
+            return Ok(options.conclude(&stages_passed, Findings { traffic, ..findings }));
         }
         let is_part = !options.only.is_empty() || options.has_seeds && has_processes(stage);
         stages_passed.extend((counts(stage) && !is_part).then_some(stage.name));
     }
-    Ok(options.conclude(&stages_passed, None))
+    Ok(options.conclude(&stages_passed, Findings { failure: None, traffic }))
 }
 
 fn with_processes<M: Protocol>(
     stage: &Stage<M>,
     program: &[String],
     options: &Options,
-) -> Outcome<Option<Failure>> {
+) -> Outcome<Findings> {
     let mut scenarios = stage.scenarios.to_vec();
     scenarios.retain(|(_, property, _)| property.contains(options.only));
     if scenarios.is_empty() && !options.only.is_empty() {
@@ -182,16 +198,15 @@ fn with_processes<M: Protocol>(
     for ((_, property, _), verdict) in scenarios.iter().zip(&verdicts) {
         options.print_verdict(stage.name, property, verdict.is_none());
     }
-    Ok(verdicts.into_iter().flatten().min_by_key(Failure::rank))
+    Ok(Findings {
+        failure: verdicts.into_iter().flatten().min_by_key(Failure::rank),
+        traffic: None,
+    })
 }
 
 /// The simulator computes while the processes wait. Its failure comes first, because it names the
 /// very step of a mistake.
-fn raft_stage(
-    stage: &raft::Stage,
-    program: &[String],
-    options: &Options,
-) -> Outcome<Option<Failure>> {
+fn raft_stage(stage: &raft::Stage, program: &[String], options: &Options) -> Outcome<Findings> {
     let Some(count) = simulation::seed_count(stage.name).filter(|_| options.only.is_empty()) else {
         return with_processes(stage, program, options);
     };
@@ -199,16 +214,20 @@ fn raft_stage(
     let property = format!("{} (seeds {} to {})", simulation::PROPERTY, seeds.start(), seeds.end());
     let (simulated, staged) = thread::scope(|scope| {
         let simulator = scope.spawn(|| simulation::grade(stage, program, seeds, &runs()));
-        let staged =
-            if options.has_seeds { Ok(None) } else { with_processes(stage, program, options) };
+        let staged = if options.has_seeds {
+            Ok(Findings::default())
+        } else {
+            with_processes(stage, program, options)
+        };
         (simulator.join().expect("the simulator does not panic"), staged)
     });
     let simulated = simulated.map_err(|error| format!("cannot prepare a run: {error}"))?;
-    options.print_verdict(stage.name, &property, simulated.is_none());
-    Ok(match (simulated, staged?) {
+    options.print_verdict(stage.name, &property, simulated.failure.is_none());
+    let failure = match (simulated.failure, staged?.failure) {
         (Some(symptom), Some(cause)) if symptom.is_standstill() => Some(cause),
         (simulated, staged) => simulated.or(staged),
-    })
+    };
+    Ok(Findings { failure, traffic: simulated.traffic })
 }
 
 /// Builds the student's package, and returns the path of its program.

@@ -1,5 +1,6 @@
 """The graders as a student meets them. `make projects-verdicts` grades all variants; these are the quick ones."""
 
+import json
 import re
 import subprocess
 import sys
@@ -32,6 +33,18 @@ class Grader(unittest.TestCase):
     def test_the_later_stages_and_framing_name_the_rule(self):
         pattern = "simulation (reads-at-once|installs-an-old|commits-its-log)|snapshots install-never|framing reads-a-frame"
         self.assertEqual(judge_all(pattern), [True] * 5)
+
+    def test_a_late_snapshot_and_a_second_no_op_name_their_rules(self):
+        self.assertEqual(judge_all("simulation (compares-a-snapshot|wins-again)|replication wins-again"), [True] * 3)
+
+    def test_the_traffic_of_our_raft_is_the_measured_one_and_more_traffic_passes(self):
+        command = [GRADER, "raft", "simulation", "--seeds", "1", "--json", "--program", GRADER.with_name("textbook-raft")]
+        traffic = json.loads(subprocess.check_output(command, cwd=self.folder))["traffic"]
+        self.assertEqual(traffic["yours"], traffic["ours"], "OURS in traffic.rs is out of date")
+        resends = replace(RAFT["right-complete"], changes=[("previous = self.next[peer] - 1", "previous = max(self.next[peer] - 17, 0)")])
+        report = resends.report(self.folder, "simulation", "--seeds", "1")
+        self.assertTrue(report["passed"])
+        self.assertGreater(report["traffic"]["yours"]["bytes"], 2 * traffic["ours"]["bytes"])
 
     def test_a_short_read_fails_as_framing_in_a_later_stage(self):
         failure = RAFT["reads-a-frame-once"].grade(self.folder, "persistence")

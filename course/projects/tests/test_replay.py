@@ -63,15 +63,22 @@ class Replay(unittest.TestCase):
 
     def test_a_students_raft_plays_the_stories_and_a_difference_is_said(self):
         output = self.watch(variants("raft")["commits-with-one-follower"])
-        self.assertRegex(output, r"(?s)raft-election: as the captions say.*raft-replication: differs.*raft-read: ends after")
+        self.assertRegex(output, r"(?s)raft-split-vote: as the captions say.*raft-read: ends after")
+        self.assertRegex(output, r"raft-election: breaks a rule\n  Step 9 breaks rule 2.7 .*\nraft-replication: differs")
         page = Path(self.folder, "runs/watch.html").as_uri()
         self.page.go(f"{page}#story=raft-replication&step=5")
-        self.page.wait_for("#caption", "Yours differs from “n1 log: 2 Pizza uncommitted”")
+        self.page.wait_for("#finding", "For the log of n1, the caption expects “2 Pizza uncommitted”")
+        self.page.wait_for("#finding", "Broken: a commit needs a majority (rule 2.7)")
+        self.page.screenshot("watch-differs")
         self.assertEqual(self.watch(variants("raft")["right-complete"]).count("as the captions say"), 7)
         self.page.go(f"{page}?again#story=raft-snapshot&step=10")
         self.page.wait_for("[data-part='n5 log']", "snap")
         self.page.wait_for("[data-part=n1]", "leader")
         self.page.screenshot("watch")
+
+    def test_watch_verifies_a_caption_about_a_message_and_names_the_rule(self):
+        any_log = replace(variants("raft")["right-complete"], changes=[("self.vote in (None, peer) and fresh", "self.vote in (None, peer)")])
+        self.assertRegex(self.watch(any_log), r"\nraft: differs from the captions of steps \[5.*\n  Step 5 breaks rule 2.1 ")
 
     def test_a_students_text_stays_text(self):
         text = "</script><img src=x>"

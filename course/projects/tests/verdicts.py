@@ -49,13 +49,16 @@ class Variant:
             return [stage_names(self.project)[self.rule[0]], "--seeds", "40"]
         return [stage, "--only", self.only if stage == self.stages()[0] else ""]
 
-    def grade(self, folder, *arguments, wrapper=()):
+    def grade(self, folder, *arguments, **options):
         """The grader's failure, or None."""
+        return self.report(folder, *arguments, **options)["failure"]
+
+    def report(self, folder, *arguments, wrapper=(), grader=GRADER):
         program = Path(folder, "solution.py")
         program.write_text(self.source())
-        command = [GRADER, self.project, *arguments, "--json", "--program", *wrapper, sys.executable, "-S", program]
+        command = [grader, self.project, *arguments, "--json", "--program", *wrapper, sys.executable, "-S", program]
         output = subprocess.run(command, check=False, stdout=subprocess.PIPE, env={**os.environ, "CARGO_TARGET_DIR": folder})
-        return json.loads(output.stdout)["failure"]
+        return json.loads(output.stdout)
 
 
 def stage_names(project):

@@ -1,19 +1,22 @@
 // The playground's page: it shows one frame of a run, and turns keys, clicks and addresses into other frames.
 
 import { byId, element, inputById, pageData, Replay } from "../../../projects/src/replay/replay.js";
+import { showChallenge, showFinding } from "./challenge.js";
 import { Film } from "./film.js";
 import { drawLogs } from "./logs.js";
+import { messageChoices, nodeChoices, openMenu } from "./menu.js";
 import { Network } from "./network.js";
-import { Runner } from "./run.js";
+import { moveOf, partsOf, Runner } from "./run.js";
+import { shorten } from "./shapes.js";
 import { drawExcerpt, drawThreads } from "./threads.js";
-import { fill, Workbench } from "./workbench.js";
+import { Workbench } from "./workbench.js";
 
-/** @typedef {import("./run.js").Run} Run */
+/** @typedef {import("./run.js").Run} Run @typedef {import("./run.js").Story} Story */
 
 const FIRST_STORY = "raft-election";
 /** Real milliseconds: for a beat of a film, for a whole film, and for which Play shows a caption or a step of free play. */
 const [BEAT_MILLIS, FILM_MILLIS_MAX, READING_MILLIS, PACE_MILLIS] = [900, 4500, 3500, 300];
-const DISHES = ["Tea", "Rice", "Cake", "Salad", "Curry"];
+const DISHES = ["Tea", "Rice", "Cake", "Pie", "Fish", "Egg", "Corn", "Jam", "Nuts", "Figs"];
 const TIMER_LEGEND = "An arc is a timer.";
 /** @type {Record<string, string>} */
 const LEGENDS = {
@@ -22,11 +25,11 @@ const LEGENDS = {
   election: "Thick links form the ring.",
   "total-order": `♥ is a heartbeat. ${TIMER_LEGEND}`,
   gossip: "Thick links are eager, and dotted links are lazy.",
-  raft: `${TIMER_LEGEND} Filled entries are committed. ✓: the leader has the acknowledgement.`,
+  raft: `${TIMER_LEGEND} Filled entries are committed. ✓: acknowledged. #2 t1: index 2, term 1.`,
 };
 
-/** @type {{module?: string, programs: {name: string, sources: Record<string, string>}[], stories: import("./run.js").Story[]}} */
-const { module, programs, stories } = pageData();
+/** @type {{module?: string, programs: {name: string, sources: Record<string, string>}[], stories: Story[], challenges?: Story[]}} */
+const { module, programs, stories, challenges = [] } = pageData();
 // A page that has only recordings needs no module.
 const loaded = module ? await WebAssembly.instantiate(Uint8Array.from(atob(module), (byte) => byte.charCodeAt(0))) : undefined;
 const runner = new Runner(/** @type {import("./run.js").Exports} */ (loaded?.instance.exports));
@@ -42,12 +45,16 @@ let told;
 let run;
 /** The index of the shown frame. */
 let position = 0;
+/** The number of the challenge's hint that is shown, or 0. */
+let hint = 0;
 let [animation, player] = [0, 0];
 
 const hasDetails = () => document.body.classList.contains("details");
 const hasActed = () => run.frames[position].kind === "action";
 /** The index of the last frame that the shown run shares with the story. */
 const lastTold = () => run.frames.findLastIndex((frame) => frame.kind !== "action");
+/** The user's moves up to the shown frame. */
+const moves = () => run.frames.slice(lastTold() + 1, position + 1).map((frame) => frame.commands[0]);
 
 /** Returns whether `work` has succeeded, and otherwise shows why not. @param {() => void} work */
 function attempt(work) {
@@ -64,37 +71,88 @@ function attempt(work) {
 /** @param {string} name @param {string} step From 1. */
 function openStory(name, step = "1") {
   pause();
-  const chosen = stories.find((other) => other.name === name);
-  if (!chosen) throw new Error(`There is no story “${name}”. The stories are ${stories.map((other) => other.name).join(", ")}.`);
-  told = runner.tell(chosen, inputById("seed").value.trim() || "1");
-  [story, run] = [chosen, told];
+  const all = [...stories, ...challenges];
+  const chosen = all.find((other) => other.name === name);
+  if (!chosen) throw new Error(`There is no story “${shorten(name, 40)}”. The stories are ${all.map((other) => other.name).join(", ")}.`);
+  // The hints and the solution of a challenge hold for one seed.
+  told = runner.tell(chosen, (!chosen.goal && inputById("seed").value.trim()) || "1");
+  [story, run, hint] = [chosen, told, 0];
   const isThere = /^\d+$/.test(step) && Number(step) >= 1 && Number(step) <= run.frames.length;
   goTo(isThere ? Number(step) - 1 : 0);
-  if (!isThere) throw new Error(`This story has no step “${step}”. Its steps are 1 to ${run.frames.length}.`);
+  if (!isThere) throw new Error(`This story has no step “${shorten(step, 40)}”. Its steps are 1 to ${run.frames.length}.`);
 }
 
-/** An address ends with `#story=NAME&step=N`, in which `story=` and the step are optional. */
+/** Opens a run that `addressOf` has packed, at its end. @param {string} packed */
+function openRun(packed) {
+  const [head = "", ...commands] = runner.unpack(packed);
+  const [name, step = "", seed = "1", rule] = head.split(" ");
+  inputById("seed").value = seed;
+  openStory(name, step);
+  if (story.recording) throw new Error("This address is damaged: a recording has no moves.");
+  run = rule && story.goal ? runner.repeat(story, told.seed, commands) : runner.branch(told, position, commands.map((command) => moveOf(command)));
+  goTo(run.frames.length - 1);
+}
+
+/** An address ends with `#run=…`, with `#challenge=NAME`, or with `#story=NAME&step=N`, in which `story=` and the step are optional. */
 function followAddress() {
   const fields = new URLSearchParams(location.hash.slice(1) || location.search.match(/story=.*/)?.[0]);
-  const name = fields.get("story") ?? [...fields.keys()][0] ?? FIRST_STORY;
+  const name = fields.get("story") ?? fields.get("challenge") ?? [...fields.keys()][0] ?? FIRST_STORY;
   if (!told) openStory(FIRST_STORY);
-  attempt(() => openStory(name, fields.get("step") ?? "1"));
+  attempt(() => (fields.has("run") ? openRun(fields.get("run") ?? "") : openStory(name, fields.get("step") ?? "1")));
+}
+
+/** Gives the page the address of the shown frame. A run that is too long for one gets that of its story. @param {number} step */
+function showAddress(step) {
+  let address = story.goal ? `#challenge=${story.name}` : `#story=${story.name}&step=${step}`;
+  if (hasActed() || run.hasRule || (run.seed !== "1" && !story.recording)) {
+    try {
+      address = `#run=${runner.pack([`${story.name} ${step} ${run.seed}${run.hasRule ? " rule" : ""}`, ...moves()])}`;
+    } catch (error) {
+      byId("problem").textContent = /** @type {Error} */ (error).message;
+    }
+  }
+  if (location.hash !== address) history.replaceState(null, "", address);
 }
 
 /** Continues the run from the shown frame with the user's command. @param {string} command */
 function act(command) {
+  byId("menu").hidePopover();
   return attempt(() => {
     if (story.recording) throw new Error("This story is a recording. Choose another one to act yourself.");
-    run = runner.branch(run, position, command);
-    const { end, time } = run.frames[position];
-    const frame = run.frames[position + 1];
-    const step = run.steps.slice(end).findLast((other) => !other.routine);
-    if (step) frame.caption = step.from ? `${step.from} → ${step.to}${step.lost ? " (lost)" : ""}: ${step.text}` : step.text;
-    else frame.caption = `Only routine happens for ${(frame.time - time) / 1000} s. Write a text, or break something.`;
-    frame.caption += newRoles(new Film(run, position + 1));
-    if (!step) pause();
+    run = runner.branch(run, position, [moveOf(command)]);
+    if (story.goal || !eventsOf(position + 1).length) pause();
     goTo(position + 1, true);
   });
+}
+
+/** The steps of a frame that are no routine. @param {number} index */
+const eventsOf = (index) => run.steps.slice(run.frames[index - 1].end, run.frames[index].end).filter((step) => !step.routine);
+
+/** Says what the user's move in the shown frame has caused. Of the many events of a wait, a refusal tells the most. @param {Film} film */
+function describeMove(film) {
+  const { commands, time } = run.frames[position];
+  const [events, seconds, isWait] = [eventsOf(position), (time - run.frames[position - 1].time) / 1000, commands[0].startsWith("wait ")];
+  if (!events.length) return `Only routine happens for ${seconds} s. Write a text, or break something.`;
+  const step = events.findLast(({ from, sort, lost }) => !isWait || (from && sort === "error" && !lost));
+  const event = step?.from ? `${step.from} → ${step.to}${step.lost ? " (lost)" : ""}: ${step.text}` : step?.text;
+  return [isWait && `${seconds} s later`, event].filter(Boolean).join(". Meanwhile ") + newRoles(film);
+}
+
+/** Replaces the run by one that continues the challenge's start, and plays it. @param {() => Run} make */
+function playFromStart(make) {
+  attempt(() => {
+    run = make();
+    goTo(0);
+    playOn(PACE_MILLIS);
+  });
+}
+
+const repeatWithRule = () => playFromStart(() => runner.repeat(story, told.seed, moves()));
+const playSolution = () => playFromStart(() => runner.branch(told, 0, partsOf(story.solution ?? "").map(({ caption, commands }) => moveOf(commands[1], caption))));
+
+function showHint() {
+  hint = (hint % (story.hints?.length ?? 1)) + 1;
+  goTo(position);
 }
 
 /** Says which nodes have become a leader or a candidate during `film`. @param {Film} film */
@@ -106,7 +164,8 @@ function newRoles({ start, end }) {
 /** After the user has acted, the next frame is whatever happens next. */
 function forward() {
   if (position + 1 < run.frames.length) goTo(position + 1, true);
-  else if (hasActed()) act("step");
+  else if (run.frames[position].solved) repeatWithRule();
+  else if (hasActed() || story.goal) act("step");
   else pause();
 }
 
@@ -122,20 +181,22 @@ function goTo(goal, isAnimated = false) {
 function showFrame(isAnimated) {
   const { caption, kind, code } = run.frames[position];
   const step = Math.min(position, lastTold()) + 1;
-  byId("caption").replaceChildren(kind === "question" ? element("b", "Predict: ") : "", caption);
-  Object.assign(document.body.dataset, { kind, program: story.program });
-  byId("count").textContent = hasActed() ? `${step} + ${position + 1 - step}` : `${step} / ${told.frames.length}`;
-  byId("legend").textContent = (story.legend ?? LEGENDS[story.program]) + (story.recording ? "" : " Click a node, link or message.");
+  const film = new Film(run, position);
+  byId("caption").replaceChildren(kind === "question" ? element("b", "Predict: ") : "", caption || describeMove(film));
+  Object.assign(document.body.dataset, { kind, program: run.program });
+  const count = hasActed() ? `${step} + ${position + 1 - step}` : `${step} / ${told.frames.length}`;
+  byId("count").textContent = story.goal ? `move ${position}` : count;
+  byId("legend").textContent = (story.legend ?? LEGENDS[run.program]) + (story.recording || story.goal ? "" : " Click a node, link or message.");
+  showFinding(story, run, run.frames[position]);
+  showChallenge(story, run, position, hint);
   byId("problem").textContent = "";
   byId("return").hidden = run === told;
   byId("details").textContent = hasDetails() ? "Lecture view" : "Diagram and code";
   byId("menu").hidePopover();
   inputById("story").value = story.name;
   document.title = story.title;
-  const address = `#story=${story.name}&step=${step}`;
-  if (location.hash !== address) history.replaceState(null, "", address);
+  showAddress(step);
 
-  const film = new Film(run, position);
   const last = film.at(1);
   workbench.show(last);
   byId("logs").hidden = ![...last.states.values()].some((state) => state.log);
@@ -143,12 +204,14 @@ function showFrame(isAnimated) {
   byId("excerpt").hidden = !code;
   if (code && last.inside) drawExcerpt(byId("excerpt"), code, last.inside);
   const isStill = !isAnimated || kind === "question" || hasDetails() || matchMedia("(prefers-reduced-motion: reduce)").matches;
-  project(film, isStill ? 0 : Math.min(film.length * BEAT_MILLIS, FILM_MILLIS_MAX));
+  project(film, isStill ? 0 : Math.min(film.length * BEAT_MILLIS, story.goal ? FILM_MILLIS_MAX / 2 : FILM_MILLIS_MAX));
 }
 
 /** @param {Film} film @param {number} millis */
 function project(film, millis) {
-  const network = film.end.inside ? undefined : new Network(byId("network"), story.program, run.nodes, film);
+  // The table's width decides how much room the network has.
+  drawLogs(byId("logs"), film.at(1));
+  const network = film.end.inside ? undefined : new Network(byId("network"), run.program, run.nodes, film);
   const started = performance.now();
   const draw = () => {
     const fraction = millis ? Math.min((performance.now() - started) / millis, 1) : 1;
@@ -159,8 +222,8 @@ function project(film, millis) {
     byId("stage").ariaBusy = `${fraction < 1}`;
     if (fraction < 1) animation = requestAnimationFrame(draw);
     // The class needs time to predict.
-    else if (run.frames[position].kind === "question") pause();
-    else if (player) playOn(hasActed() ? PACE_MILLIS : READING_MILLIS);
+    else if (run.frames[position].kind === "question" || (story.goal && position + 1 === run.frames.length)) pause();
+    else if (player) playOn(hasActed() && !run.frames[position].caption ? PACE_MILLIS * (story.goal ? 3 : 1) : READING_MILLIS);
   };
   cancelAnimationFrame(animation);
   clearTimeout(player);
@@ -169,7 +232,7 @@ function project(film, millis) {
 
 /** Opens the diagram at the frame's last step that is no routine. A click there on a step of another frame shows that frame. */
 function showDetails() {
-  const sources = { ...programs.find(({ name }) => name === story.program)?.sources };
+  const sources = { ...programs.find(({ name }) => name === run.program)?.sources };
   for (const { code, end } of run.frames) {
     if (!code) continue;
     const source = `${code.file}:${code.marked}`;
@@ -193,35 +256,40 @@ function toggleDetails() {
 /** @param {number} millis */
 function playOn(millis) {
   player = setTimeout(forward, millis);
-  byId("play").textContent = "Pause";
+  Object.assign(byId("play"), { textContent: "Pause", className: "playing" });
 }
 
 function pause() {
   clearTimeout(player);
   player = 0;
-  byId("play").textContent = "Play";
+  Object.assign(byId("play"), { textContent: "Play", className: "" });
+}
+
+/** The text that a client writes next. No two of a run are equal. */
+function nextDish() {
+  const written = moves().filter((command) => command.startsWith("say ")).length;
+  return DISHES[written % DISHES.length] + (written < DISHES.length ? "" : Math.floor(written / DISHES.length) + 1);
 }
 
 /** A client writes at the leader of the highest term, or else at the first node that runs. */
 function write() {
   const running = [...new Film(run, position).end.states].filter(([, state]) => state.role !== "down");
   const leaders = running.filter(([, state]) => state.role === "leader").sort(([, one], [, other]) => (other.term ?? 0) - (one.term ?? 0));
-  const written = run.frames.slice(0, position + 1).filter((frame) => frame.commands[0].startsWith("say ")).length;
-  act(`say ${(leaders[0] ?? running[0] ?? ["n1"])[0]} ${DISHES[written % DISHES.length]}`);
+  act(`say ${(leaders[0] ?? running[0] ?? ["n1"])[0]} ${nextDish()}`);
 }
 
 /** The picture is drawn anew while it moves, so a press and its release may hit different elements, and make no click. @param {PointerEvent} event */
-function point({ target, button, clientX, clientY }) {
+function point(event) {
   byId("menu").hidePopover();
-  const part = target instanceof Element && button === 0 && target.closest("[data-command], [data-flight]");
+  const part = event.target instanceof Element && event.button === 0 && event.target.closest("[data-command], [data-node], [data-flight]");
   if (!(part instanceof SVGElement)) return;
-  if (part.dataset.command) return void act(part.dataset.command);
+  const { command, node, flight, part: name = "" } = part.dataset;
+  if (command) return void act(command);
   pause();
-  const menu = byId("menu");
-  menu.dataset.flight = part.dataset.flight;
-  menu.showPopover();
-  menu.style.left = `${Math.max(Math.min(clientX - menu.offsetWidth / 2, innerWidth - menu.offsetWidth), 0)}px`;
-  menu.style.top = `${clientY + 36}px`;
+  // A choice applies to the frame's last picture, so that one is shown.
+  const film = new Film(run, position);
+  project(film, 0);
+  openMenu(name.replace(">", " → "), node ? nodeChoices(film.end, run.program, node, nextDish()) : messageChoices(film.end, Number(flight)), act, event);
 }
 
 /** @param {KeyboardEvent} event */
@@ -238,14 +306,16 @@ function press(event) {
   keys[event.key]();
 }
 
-/** Opens the story that the menu names. The browser's Back button returns to the former story. */
-function restart() {
-  const name = inputById("story").value;
+/** The browser's Back button returns to the former story. @param {string} name */
+function choose(name) {
   if (name !== story.name) history.pushState(null, "", location.hash);
   attempt(() => openStory(name));
 }
 
+const restart = () => choose(inputById("story").value);
+
 function returnToStory() {
+  pause();
   const goal = lastTold();
   run = told;
   goTo(goal);
@@ -256,19 +326,34 @@ function releaseButton({ target, detail: clickCount }) {
   if (clickCount && target instanceof Element) target.closest("button")?.blur();
 }
 
+/** @param {() => void} work */
+const paused = (work) => () => {
+  pause();
+  work();
+};
+
 const clicks = {
-  previous: () => goTo(position - 1),
-  following: forward,
+  previous: paused(() => goTo(position - 1)),
+  following: paused(forward),
   play: () => (player ? pause() : playOn(0)),
   return: returnToStory,
   details: toggleDetails,
   reset: restart,
   write,
+  event: () => act("step"),
+  second: () => act("wait 1000"),
+  hint: paused(showHint),
+  solution: playSolution,
+  repeat: repeatWithRule,
+  challenges: () => choose(challenges[(challenges.indexOf(story) + 1) % challenges.length].name),
 };
 for (const [id, onclick] of Object.entries(clicks)) byId(id).onclick = onclick;
 for (const id of ["story", "seed"]) byId(id).onchange = restart;
-for (const button of byId("menu").querySelectorAll("button")) button.onclick = () => act(`${button.dataset.verb} ${byId("menu").dataset.flight}`);
-fill(/** @type {HTMLSelectElement} */ (byId("story")), stories.map(({ name, title }) => [name, title]));
+for (const [label, group] of Object.entries({ Stories: stories, Challenges: challenges }).filter(([, { length }]) => length)) {
+  const options = group.map(({ name, title, goal }, index) => new Option(goal ? `${index + 1}. ${title}` : title, name));
+  byId("story").appendChild(Object.assign(document.createElement("optgroup"), { label })).append(...options);
+}
+byId("challenges").hidden = !challenges.length;
 byId("network").addEventListener("pointerup", point);
 addEventListener("click", releaseButton);
 addEventListener("keydown", press);

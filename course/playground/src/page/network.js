@@ -6,13 +6,15 @@ import { arrowhead, between, box, cross, fitUnits, segment, shape, shorten, word
 /**
  * @typedef {import("./shapes.js").Point} Point
  * @typedef {import("./film.js").Picture} Picture
- * @typedef {import("./run.js").Flight} Flight
+ * @typedef {import("./run.js").Flight & {lost?: boolean}} Flight
  */
 
 const RADIUS = 43;
 const TIMER_RADIUS = RADIUS + 9;
 /** Where a message may rest on its link, best first. */
 const SLOTS = [0.5, 0.42, 0.58, 0.33, 0.67, 0.38, 0.27, 0.73, 0.2, 0.8];
+/** How much of a label may overlap a node or another label, with their margins. Beyond it, each link shows one short label. */
+const OVERLAP_MAX = 0.3;
 /** Gossip's links would cross on a circle. */
 const PLACES = new Map([["gossip", [[0, 0.5], [0.33, 0], [0.33, 1], [0.66, 0.5], [1, 1]]]]);
 
@@ -23,11 +25,20 @@ function circle(count) {
   return angles.map((angle) => [0.5 + Math.sin(angle) / width / 2, (1 - Math.cos(angle)) / height]);
 }
 
-/** @param {Flight} flight */
-function labelOf(flight) {
-  const lines = flight.label.split("\n").map((line) => shorten(line, 12)).concat(flight.held ? ["delayed"] : []);
+/** @param {Flight} flight @param {boolean} isBrief */
+function labelOf(flight, isBrief) {
+  const lines = flight.label.split("\n", isBrief ? 1 : 3).map((line) => shorten(line, 13)).concat(flight.held ? ["delayed"] : []);
   const widths = lines.map((line) => 12 * line.length + 2.5 * (line.match(/[A-Z]/g)?.length ?? 0));
   return { lines, width: 18 + Math.max(...widths, 18), height: 10 + 22 * lines.length };
+}
+
+/**
+ * Messages that are drawn as one: those that look alike, or if `isBrief` all of a link. The first of a stack is its oldest that is no routine.
+ * @template {Flight} F @param {F[]} flights @param {boolean} isBrief
+ */
+function stacksOf(flights, isBrief) {
+  const stacks = Map.groupBy(flights, ({ from, to, held, lost, label }) => `${from} ${to} ${Boolean(held)} ${Boolean(lost)} ${isBrief ? "" : label}`);
+  return [...stacks.values()].map((stack) => stack.sort((one, other) => Number(one.routine) - Number(other.routine)));
 }
 
 /** The layout of one frame. */
@@ -37,7 +48,7 @@ export class Network {
 
   /** @param {Element} svg @param {string} program @param {string[]} nodes @param {import("./film.js").Film} film */
   constructor(svg, program, nodes, film) {
-    const { width, height } = fitUnits(svg, 570, 520);
+    const { width, height } = fitUnits(svg, 570, nodes.length < 4 ? 420 : 520);
     this.svg = svg;
     this.nodes = nodes;
     this.centre = width / 2;
@@ -49,6 +60,8 @@ export class Network {
     const down = Math.min(height - 62 - below, Math.max(across, 400));
     const top = (height - below + 62 - down) / 2;
     this.places = (PLACES.get(program) ?? circle(nodes.length)).map(([x, y]) => ({ x: this.centre + (x - 0.5) * across, y: top + y * down, level: y }));
+    this.isBrief = false;
+    this.isBrief = this.#park(film.resting) > OVERLAP_MAX;
     this.#park([...film.start.flights.values()]);
     this.#park(film.resting);
   }
@@ -58,22 +71,27 @@ export class Network {
     return this.places[this.nodes.indexOf(node)];
   }
 
-  /** Gives each message the slot in which it covers the least. @param {Flight[]} flights */
+  /** Gives each stack the slot in which it covers the least. Returns the worst overlap, as a part of its label. @param {Flight[]} flights */
   #park(flights) {
+    const stacks = stacksOf(flights, this.isBrief);
+    let worst = 0;
     const taken = this.places.map((place) => ({ ...place, width: 2 * TIMER_RADIUS, height: 2 * TIMER_RADIUS }));
-    for (const flight of flights) {
+    for (const stack of stacks) {
+      const [flight] = stack;
       // Two messages that meet each stay on their sender's side.
-      const isMet = flights.some(({ from, to }) => from === flight.to && to === flight.from);
+      const isMet = stacks.some(([{ from, to }]) => from === flight.to && to === flight.from);
       const options = SLOTS.filter((slot) => !isMet || slot < 0.4).map((slot) => {
-        const area = { ...between(this.#placeOf(flight.from), this.#placeOf(flight.to), slot), ...labelOf(flight), level: 0 };
+        const area = { ...between(this.#placeOf(flight.from), this.#placeOf(flight.to), slot), ...labelOf(flight, this.isBrief), level: 0 };
         const overlaps = taken.map((other) =>
           Math.max((area.width + other.width) / 2 + 14 - Math.abs(area.x - other.x), 0) * Math.max((area.height + other.height) / 2 + 14 - Math.abs(area.y - other.y), 0));
         return { slot, area, covered: overlaps.reduce((sum, overlap) => sum + overlap) };
       });
       const [best] = options.sort((one, other) => one.covered - other.covered);
-      this.#slots.set(flight.id, best.slot);
+      for (const { id } of stack) this.#slots.set(id, best.slot);
       taken.push(best.area);
+      worst = Math.max(worst, best.covered / ((best.area.width + 28) * (best.area.height + 28)));
     }
+    return worst;
   }
 
   /** @param {Picture} picture */
@@ -83,9 +101,9 @@ export class Network {
     this.svg.replaceChildren(
       ...this.#partitions(picture),
       ...pairs.flatMap(([one, other]) => this.#link(picture, one, other)),
-      ...travelling.map((flight) => this.#message(flight)),
+      ...travelling.map((flight) => this.#message([flight])),
       ...this.nodes.map((node) => this.#node(picture, node)),
-      ...resting.map((flight) => this.#message(flight)),
+      ...stacksOf(resting, this.isBrief).map((stack) => this.#message(stack)),
     );
   }
 
@@ -124,7 +142,7 @@ export class Network {
   #node({ states, timers, time, changed }, node) {
     const { role = "", term, notes = [], held, heldStamp } = states.get(node) ?? {};
     const { x, y, level } = this.#placeOf(node);
-    const attributes = { class: "node", "data-part": node, "data-role": role, "data-command": `${role === "down" ? "restart" : "kill"} ${node}` };
+    const attributes = { class: "node", "data-part": node, "data-role": role, "data-node": node };
     const group = shape("g", { ...attributes, transform: `translate(${x} ${y})` });
     if (changed.includes(node)) group.append(shape("circle", { class: "halo", r: RADIUS + 18 }));
     group.append(shape("circle", { class: "body", r: RADIUS }), ...(role === "down" ? [cross({ x: 32, y: -32 }, 13)] : []));
@@ -153,22 +171,24 @@ export class Network {
       words(line, left, top + 27 * index, (index === 0 && hasRole && "role") || (index >= lines.length - holdingLines ? "holding" : ""))));
   }
 
-  /** @param {import("./film.js").Moving} flight */
-  #message(flight) {
+  /** @param {import("./film.js").Moving[]} stack */
+  #message(stack) {
+    const [flight] = stack;
     const [from, to, slot] = [this.#placeOf(flight.from), this.#placeOf(flight.to), this.#slots.get(flight.id) ?? REST];
     const { progress, lost } = flight;
     const { x, y } = between(from, to, progress < REST ? (slot * progress) / REST : slot + ((1 - slot) * (progress - REST)) / (1 - REST));
-    const { lines, width, height } = labelOf(flight);
+    const { lines, width, height } = labelOf(flight, this.isBrief);
     const angle = Math.atan2(to.y - from.y, to.x - from.x);
     const edge = Math.min(width / 2 / Math.abs(Math.cos(angle)), height / 2 / Math.abs(Math.sin(angle)));
     const tip = { x: edge * Math.cos(angle), y: edge * Math.sin(angle) };
     const className = `message${lost ? " lost" : ""}${flight.held ? " held" : ""}${flight.sort === "beat" ? " beat" : ""}`;
     const attributes = { class: className, "data-part": `${flight.from}>${flight.to}`, transform: `translate(${x} ${y})`, style: `--sort: var(--${flight.sort})` };
     return shape("g", lost ? attributes : { ...attributes, "data-flight": flight.id },
-      shape("title", {}, `${flight.from} → ${flight.to}${lost ? " (lost)" : ""}: ${flight.text}`),
+      shape("title", {}, stack.map(({ text }) => `${flight.from} → ${flight.to}${lost ? " (lost)" : ""}: ${text}`).join("\n")),
       lost ? "" : arrowhead(tip, angle),
       box(0, 0, width, height),
       ...lines.map((line, index) => words(line, 0, 22 * (index - (lines.length - 1) / 2))),
+      stack.length > 1 ? shape("g", { class: "count" }, box(width / 2, -height / 2, 24 + 11 * `${stack.length}`.length, 24), words(`×${stack.length}`, width / 2, -height / 2)) : "",
       lost ? cross(between({ x: 0, y: 0 }, tip, 1 + 8 / edge), 8) : "");
   }
 }

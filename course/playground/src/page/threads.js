@@ -101,13 +101,18 @@ export function drawThreads(svg, inside, time) {
 }
 
 /** The lines of the textbook that a step runs, and what the step has logged. @param {HTMLElement} figure @param {import("./run.js").Excerpt} code @param {Inside} inside */
-export function drawExcerpt(figure, { file, first, marked, lines }, { thread, text }) {
+export function drawExcerpt(figure, code, { thread, text }) {
   const heading = element("figcaption");
   const logged = element("span", thread && `log of ${thread}: ${text}`);
   logged.dataset.part = "log";
-  heading.append(element("span", `${file}:${marked}`), logged);
+  heading.append(element("span", `${code.file}:${code.marked}`), logged);
+  figure.replaceChildren(heading, listingOf(code));
+}
+
+/** @param {import("./run.js").Excerpt} code */
+export function listingOf({ first, marked, lines }) {
   const listing = element("pre");
   listing.dataset.part = "code";
   listing.append(...lines.map((line, offset) => element(first + offset === marked ? "mark" : "span", `${line}\n`, line.trim().startsWith("//") ? "comment" : "")));
-  figure.replaceChildren(heading, listing);
+  return listing;
 }

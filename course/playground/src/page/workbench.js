@@ -1,12 +1,13 @@
 // The controls above the diagram. They do all that a click in the lecture view does, and work with a keyboard.
 
 import { byId, inputById } from "../../../projects/src/replay/replay.js";
+import { placeOf } from "./menu.js";
 
 /** @param {string} id */
 const selectById = (id) => /** @type {HTMLSelectElement} */ (byId(id));
 
 /** Replaces the options, and keeps the choice if it is still there. @param {HTMLSelectElement} select @param {string[][]} options */
-export function fill(select, options) {
+function fill(select, options) {
   const chosen = select.value;
   select.replaceChildren(...options.map(([value, label]) => new Option(label, value, false, value === chosen)));
 }
@@ -57,7 +58,7 @@ export class Workbench {
     this.#picture = picture;
     const [nodes, flights] = [[...picture.states.keys()], [...picture.flights.values()]];
     const links = nodes.flatMap((one, index) => nodes.slice(index + 1).map((other) => `${one} ${other}`));
-    const options = flights.map(({ id, held, from, to, text }) => [`${id}`, `${held ? "(delayed) " : ""}${from} → ${to}: ${text}`]);
+    const options = flights.map(({ id, held, from, to, text }) => [placeOf(picture, id), `${held ? "(delayed) " : ""}${from} → ${to}: ${text}`]);
     fill(selectById("node"), nodes.map((name) => [name, name]));
     fill(selectById("link"), links.map((ends) => [ends, ends.replace(" ", "–") + (picture.cut.includes(ends) ? " (cut)" : "")]));
     fill(selectById("flight"), flights.length ? options : [["", "No message is on its way"]]);

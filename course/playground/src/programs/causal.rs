@@ -1,6 +1,7 @@
 //! The class diagram's causal multicast, with one room and one client at each server.
 
 use std::any::Any;
+use std::rc::Rc;
 
 use serde_json::{Value, json};
 use textbook::domain::{Message, MessageType, Room, VectorClock};
@@ -8,6 +9,7 @@ use textbook::server::{CausalMulticastHandler, FailureDetector};
 
 use super::{Effect, Node, Outbox, Packet, name, open, with_log};
 use crate::Result;
+use crate::world::monitor::SharedMonitor;
 
 pub(super) const NODES: usize = 3;
 const CLIENTS: [&str; NODES] = ["alice", "bob", "carol"];
@@ -20,20 +22,46 @@ pub(super) struct Server {
     room: Room,
     sync_at: u64,
     outbox: Outbox,
+    /// False in the challenge that removes the hold-back queue.
+    holds_back: bool,
+    /// How many messages of each author it has delivered. The room's clock is no evidence: it merges stamps.
+    delivered: VectorClock,
+    monitor: SharedMonitor,
 }
 
 impl Server {
-    pub(super) fn new(id: usize, incarnation: u32) -> Server {
+    pub(super) fn new(
+        id: usize,
+        incarnation: u32,
+        holds_back: bool,
+        monitor: SharedMonitor,
+    ) -> Server {
         // As in the real client, each connection has a new entry in the clocks.
         let suffix = if incarnation > 1 { format!("#{incarnation}") } else { String::new() };
         let mut room = Room::new("lobby");
         room.add_client(&format!("{}{suffix}", CLIENTS[id]));
         let handler = CausalMulticastHandler::new(&name(id));
-        Server { id, incarnation, handler, room, sync_at: SYNC_INTERVAL, outbox: Outbox::default() }
+        let (sync_at, (outbox, delivered)) = (SYNC_INTERVAL, Default::default());
+        Server { id, incarnation, handler, room, sync_at, outbox, holds_back, delivered, monitor }
     }
 
     fn chat(&mut self, message: Message) -> Effect {
-        self.handler.handle_chat_message(message, &mut self.room, &self.outbox);
+        let known = self.room.message_history.len();
+        if self.holds_back {
+            self.handler.handle_chat_message(message, &mut self.room, &self.outbox);
+        } else if !self.room.has_delivered(&message) {
+            self.handler.multicast(&message, &self.room, &self.outbox);
+            self.room.add_message(message);
+        }
+        for chat in &self.room.message_history[known..] {
+            self.delivered.increment(&chat.sender_id);
+            let mut stamp = chat.vector_clock.timestamps.iter();
+            if let Some((author, _)) =
+                stamp.find(|(author, count)| **count > self.delivered.get(author))
+            {
+                self.monitor.borrow_mut().delivers_early(self.id, &chat.content, author);
+            }
+        }
         self.effect("causal_multicast_handler.rs: handle_chat_message")
     }
 
@@ -90,7 +118,8 @@ impl Node for Server {
     }
 
     fn restart(&mut self, _: u64) {
-        *self = Server::new(self.id, self.incarnation + 1);
+        *self =
+            Server::new(self.id, self.incarnation + 1, self.holds_back, Rc::clone(&self.monitor));
     }
 
     fn state(&self) -> Value {

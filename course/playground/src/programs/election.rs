@@ -1,12 +1,14 @@
-//! The class diagram's election. Its failure detector needs `Instant`, so here a server is told which others it reaches.
+//! The class diagram's election. A server is told which others it reaches: by the world, or by the detector of `heartbeats`.
 
 use std::any::Any;
+use std::rc::Rc;
 
 use serde_json::{Value, json};
 use textbook::domain::Message;
 use textbook::server::{ElectionMessage, ElectionModule, RingNeighbor, RingPosition};
 
 use super::{Effect, Node, Outbox, Packet, name, open};
+use crate::world::monitor::SharedMonitor;
 
 pub(super) const NODES: usize = 5;
 /// As in the election thread.
@@ -14,29 +16,35 @@ const RETRY_INTERVAL: u64 = 1000;
 
 pub(super) struct Server {
     id: usize,
+    /// The number of servers.
+    count: usize,
     election: ElectionModule,
     leader: Option<String>,
     /// Empty until the first tick.
     ring: Vec<usize>,
     retry_at: u64,
     outbox: Outbox,
+    monitor: SharedMonitor,
 }
 
 impl Server {
-    pub(super) fn new(id: usize) -> Server {
-        let election = ElectionModule::new(position(id, &(0..NODES).collect::<Vec<_>>()));
+    pub(super) fn new(id: usize, count: usize, monitor: SharedMonitor) -> Server {
+        let election = ElectionModule::new(position(id, &(0..count).collect::<Vec<_>>()));
         Server {
             id,
+            count,
             election,
             leader: None,
             ring: Vec::new(),
             retry_at: 0,
             outbox: Outbox::default(),
+            monitor,
         }
     }
 
     fn effect(&self, source: &'static str, is_routine: bool) -> Effect {
-        let sent = self.outbox.take(self.id, NODES).into_iter().map(|(to, message)| {
+        self.monitor.borrow_mut().set_leader(self.id, self.leader == Some(name(self.id)));
+        let sent = self.outbox.take(self.id, self.count).into_iter().map(|(to, message)| {
             let (text, sort, _) = describe(&message);
             Packet { to, text, label: label(&message), sort, is_routine, body: Box::new(message) }
         });
@@ -118,7 +126,8 @@ impl Node for Server {
     }
 
     fn restart(&mut self, _: u64) {
-        *self = Server::new(self.id);
+        *self = Server::new(self.id, self.count, Rc::clone(&self.monitor));
+        self.monitor.borrow_mut().set_leader(self.id, false);
     }
 
     fn state(&self) -> Value {
@@ -129,7 +138,7 @@ impl Node for Server {
         };
         let (ring, phase) = (self.election.node.members.join(" "), self.election.k.to_string());
         let RingPosition { left, right, .. } = &self.election.node;
-        let links = (0..NODES).map(name).map(|other| {
+        let links = (0..self.count).map(name).map(|other| {
             let is_neighbour = other == left.server_id || other == right.server_id;
             (other, if is_neighbour { "ring" } else { "unused" })
         });
@@ -137,7 +146,8 @@ impl Node for Server {
         let mut notes = vec![note.unwrap_or_else(|| format!("phase {phase}"))];
         // Candidates that disagree on the ring ignore each other's messages.
         let members = &self.election.node.members;
-        let missing: Vec<_> = (0..NODES).map(name).filter(|id| !members.contains(id)).collect();
+        let missing: Vec<_> =
+            (0..self.count).map(name).filter(|id| !members.contains(id)).collect();
         if role == "candidate" && !missing.is_empty() {
             notes.push(format!("without {}", missing.join(" ")));
         }

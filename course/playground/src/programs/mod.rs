@@ -3,30 +3,73 @@
 mod causal;
 mod election;
 mod gossip;
+mod heartbeats;
 mod raft;
 mod total_order;
 
 use std::cell::RefCell;
+use std::rc::Rc;
 
 use fastrand::Rng;
 use textbook::domain::Message;
 use textbook::network::Transport;
 
 use crate::Result;
+use crate::rules::{self, Removed};
+use crate::world::World;
+use crate::world::monitor::{Monitor, SharedMonitor};
 use crate::world::node::{Effect, Node, Packet, Timer, name, open, with_log};
 
-pub(crate) fn nodes(program: &str, rng: &mut Rng) -> Result<Vec<Box<dyn Node>>> {
-    fn all<N: Node + 'static>(count: usize, new: impl FnMut(usize) -> N) -> Vec<Box<dyn Node>> {
-        (0..count).map(new).map(|node| Box::new(node) as _).collect()
-    }
+/// A world of `count` nodes. `new` gets a node's number, the source of its seed, and the monitor.
+fn world<N: Node + 'static>(
+    count: usize,
+    seed: u64,
+    new: impl Fn(usize, &mut Rng, SharedMonitor) -> N,
+) -> World {
+    let (mut rng, monitor) = (Rng::with_seed(seed), Monitor::shared(count));
+    let nodes =
+        (0..count).map(|id| Box::new(new(id, &mut rng, Rc::clone(&monitor))) as _).collect();
+    World::new(nodes, rng, monitor)
+}
+
+fn causal(seed: u64, holds_back: bool) -> World {
+    world(causal::NODES, seed, |id, _, monitor| causal::Server::new(id, 1, holds_back, monitor))
+}
+
+fn raft(count: usize, seed: u64, removed: Option<Removed>) -> World {
+    world(count, seed, |id, rng, monitor| {
+        raft::Server::new(id, count, rng.u64(..), removed, monitor)
+    })
+}
+
+pub(crate) fn start(program: &str, seed: u64) -> Result<World> {
     Ok(match program {
-        "election" => all(election::NODES, election::Server::new),
-        "causal" => all(causal::NODES, |id| causal::Server::new(id, 1)),
-        "total-order" => all(total_order::NODES, total_order::Server::new),
-        "raft" => all(raft::NODES, |id| raft::Server::new(id, rng.u64(..))),
-        "gossip" => all(gossip::NODES, gossip::Server::new),
+        "election" => world(election::NODES, seed, |id, _, monitor| {
+            election::Server::new(id, election::NODES, monitor)
+        }),
+        "causal" => causal(seed, true),
+        "total-order" => {
+            world(total_order::NODES, seed, |id, _, monitor| total_order::Server::new(id, monitor))
+        }
+        "raft" => raft(raft::NODES, seed, None),
+        "gossip" => world(gossip::NODES, seed, |id, _, _| gossip::Server::new(id)),
         _ => return Err("The programs are election, causal, total-order, raft and gossip.".into()),
     })
+}
+
+/// The world of the challenge that is about `rule`.
+pub(crate) fn start_challenge(rule: Removed, is_removed: bool, seed: u64) -> Result<World> {
+    let mut started = match rule {
+        Removed::HoldBack => causal(seed, !is_removed),
+        Removed::Timeout => world(rules::NODES, seed, |id, _, monitor| {
+            heartbeats::Server::new(id, is_removed, monitor)
+        }),
+        // The small total order has no majority that could be put back. Raft is the sequencer that has one.
+        Removed::Majority if is_removed => start("total-order", seed)?,
+        _ => raft(rules::NODES, seed, is_removed.then_some(rule)),
+    };
+    started.goal = is_removed.then(|| rule.goal());
+    Ok(started)
 }
 
 /// The network of the class diagram's algorithms. Each message has its recipient, or none for a broadcast.

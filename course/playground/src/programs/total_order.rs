@@ -7,6 +7,7 @@ use textbook_total_order::{self as core, ELECTION_TIMEOUT_MS, Id, LEADER_TIMEOUT
 
 use super::{Effect, Node, Packet, Timer, open, with_log};
 use crate::Result;
+use crate::world::monitor::SharedMonitor;
 
 pub(super) const NODES: usize = 3;
 const MEMBERS: [Id; NODES] = [1, 2, 3];
@@ -14,17 +15,21 @@ const MEMBERS: [Id; NODES] = [1, 2, 3];
 pub(super) struct Server {
     id: Id,
     node: core::Node,
+    monitor: SharedMonitor,
 }
 
 impl Server {
-    pub(super) fn new(index: usize) -> Server {
+    pub(super) fn new(index: usize, monitor: SharedMonitor) -> Server {
         Server {
             id: MEMBERS[index],
             node: core::Node::new(MEMBERS[index], &MEMBERS, Vec::new(), 0),
+            monitor,
         }
     }
 
     fn effect(&mut self, source: &'static str) -> Effect {
+        let texts = self.node.log().iter().map(|entry| entry.text.as_str());
+        self.monitor.borrow_mut().has_delivered(self.id as usize - 1, texts);
         let sent = self.node.take_sent().into_iter().map(|(to, message)| {
             let (text, sort, _) = describe(&message);
             let is_routine = matches!(message, Message::Heartbeat(_));

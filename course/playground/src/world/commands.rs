@@ -11,7 +11,7 @@ impl World {
     /// Obeys one line, and returns the report on it.
     pub(crate) fn obey(&mut self, line: &str) -> Result<Value> {
         let words: Vec<_> = line.split_whitespace().collect();
-        self.check_length()?;
+        self.check_open()?;
         match words[..] {
             [] | ["#" | "?" | "=", ..] => {}
             ["say", node, ref text @ ..] => self.say(self.live(node)?, &text.join(" "))?,
@@ -22,6 +22,13 @@ impl World {
                 self.set_link(self.index(a)?, self.index(b)?, verb == "cut");
             }
             [verb @ ("deliver" | "hold" | "lose"), id] => self.decide(verb, number(id)?)?,
+            // Unlike a message's number, its place on its link can be found in another run too.
+            [verb @ ("deliver" | "hold" | "lose"), from, to, place] if place.starts_with('#') => {
+                let waiting = self.on_link(Some(self.index(from)?), Some(self.index(to)?));
+                let place = number(&place[1..])?;
+                let found = (1..).zip(waiting).find(|(own, _)| *own == place);
+                self.decide(verb, found.ok_or("That message is not on its way.")?.1)?;
+            }
             [verb @ ("deliver" | "hold" | "lose"), ref path @ ..] if !path.is_empty() => {
                 let index = |node: &&str| (*node != "all").then(|| self.index(node)).transpose();
                 let path: Vec<_> = path.iter().map(index).collect::<Result<_>>()?;
@@ -40,7 +47,7 @@ impl World {
             },
             // The node whose timer will expire matters only to a student's Raft.
             ["step"] | ["step", _] => self.step(),
-            ["wait", millis] => match number(millis)? {
+            ["wait", millis] | ["wait", millis, _] => match number(millis)? {
                 millis @ ..=WAIT_MAX => self.wait(millis),
                 _ => return Err(format!("The longest wait is {WAIT_MAX} ms.")),
             },

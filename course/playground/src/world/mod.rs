@@ -3,6 +3,7 @@
 //! The grader of the projects includes this folder, to play the stories on a student's Raft.
 
 pub(crate) mod commands;
+pub(crate) mod monitor;
 pub(crate) mod node;
 pub(crate) mod raft;
 
@@ -13,6 +14,7 @@ use std::ops::RangeInclusive;
 use fastrand::Rng;
 use serde_json::{Value, json};
 
+use monitor::{SharedMonitor, Violation};
 use node::{Effect, Node, Packet, name};
 
 /// The text of an error is for the user.
@@ -53,10 +55,13 @@ pub(crate) struct World {
     /// The steps since the last report.
     steps: Vec<Value>,
     step_count: usize,
+    monitor: SharedMonitor,
+    /// In a challenge: the property whose violation ends the run.
+    pub(crate) goal: Option<&'static str>,
 }
 
 impl World {
-    pub(crate) fn new(nodes: Vec<Box<dyn Node>>, rng: Rng) -> World {
+    pub(crate) fn new(nodes: Vec<Box<dyn Node>>, rng: Rng, monitor: SharedMonitor) -> World {
         let states: Vec<_> = nodes.iter().map(|node| node.state()).collect();
         let all: Value = (0..).map(name).zip(states.clone()).collect();
         let timers: Vec<_> = nodes.iter().map(|node| json!(node.timer())).collect();
@@ -75,6 +80,8 @@ impl World {
             timers,
             steps: vec![first],
             step_count: 1,
+            monitor,
+            goal: None,
         }
     }
 
@@ -89,14 +96,31 @@ impl World {
             "down": self.down.iter().copied().map(name).collect::<Value>(),
             "cut": self.cut_links(),
             "flights": flights.collect::<Value>(),
+            "violation": self.violation(),
+            "solved": self.is_solved(),
         })
+    }
+
+    /// The violation that was the goal, or else the first one, which is the cause of the others.
+    pub(crate) fn violation(&self) -> Option<Violation> {
+        let violations = &self.monitor.borrow().violations;
+        let goal = violations.iter().find(|violation| Some(violation.property) == self.goal);
+        goal.or(violations.first()).cloned()
+    }
+
+    fn is_solved(&self) -> bool {
+        let violations = &self.monitor.borrow().violations;
+        violations.iter().any(|violation| Some(violation.property) == self.goal)
     }
 
     fn cut_links(&self) -> Value {
         self.cut.iter().map(|&(a, b)| [a, b].map(name).join(" ")).collect()
     }
 
-    pub(crate) fn check_length(&self) -> Result<()> {
+    pub(crate) fn check_open(&self) -> Result<()> {
+        if self.is_solved() {
+            return Err("The challenge is solved. Go back a step to try another move.".into());
+        }
         if self.step_count >= STEPS_MAX {
             return Err(format!("A run ends after {STEPS_MAX} steps. Start a new one."));
         }
@@ -142,6 +166,7 @@ impl World {
     /// The node's messages die with it, except for those that are delayed.
     pub(crate) fn kill(&mut self, id: usize) {
         self.down.insert(id);
+        self.monitor.borrow_mut().set_leader(id, false);
         let lost =
             self.flights.extract_if(.., |_, flight| flight.from == id && flight.arrival.is_some());
         let ends: Value = lost.map(|(number, _)| number).collect();
@@ -202,8 +227,11 @@ impl World {
         while self.advance(end) {}
     }
 
-    /// Delivers a message that is due, or else lets a millisecond pass. Returns false at `end`.
+    /// Delivers a message that is due, or else lets a millisecond pass. Returns false at `end`, and at the goal.
     fn advance(&mut self, end: u64) -> bool {
+        if self.is_solved() {
+            return false;
+        }
         let due = self.flights.extract_if(.., |_, flight| flight.arrival == Some(self.now)).next();
         if let Some((number, flight)) = due {
             self.arrive(number, flight, false);

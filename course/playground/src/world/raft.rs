@@ -3,16 +3,52 @@
 use serde_json::Value;
 
 use super::node::{Packet, id_of, with_log};
-use crate::message::{Body, Entry};
+use crate::checks::Event;
+use crate::message::{AppendEntries, Body, Entry, Message};
 
 pub(crate) const NODES: usize = 5;
 pub(crate) const READ_WAITS: &str = "read waits";
 
 /// `is_routine` says that a timer or a heartbeat has caused the message.
-pub(crate) fn packet(to: &str, body: Body, is_routine: bool) -> Packet {
-    let (text, sort, _) = describe(&body);
+///
+/// `event` is that cause, and `vote` the sender's vote. They tell the reason for a refusal.
+pub(crate) fn packet(
+    to: &str,
+    body: Body,
+    is_routine: bool,
+    event: &Event,
+    vote: Option<&str>,
+) -> Packet {
+    let ((mut text, sort, _), mut label) = (describe(&body), label(&body));
+    if let Event::Message(request, _) = event
+        && let Some(reason) = refusal(request, &body, vote)
+    {
+        (text, label) = (format!("{text}: {reason}"), format!("{label}\n{reason}"));
+    }
     let is_routine = is_routine && !matches!(body, Body::Appended { success: false, .. });
-    Packet { to: id_of(to), text, label: label(&body), sort, is_routine, body: Box::new(body) }
+    Packet { to: id_of(to), text, label, sort, is_routine, body: Box::new(body) }
+}
+
+/// Why `answer` refuses `request`, if it does.
+fn refusal(request: &Message, answer: &Body, vote: Option<&str>) -> Option<String> {
+    let (Body::Vote { term, granted: false }
+    | Body::Appended { term, success: false, .. }
+    | Body::Probed { term, round: 0 }) = answer
+    else {
+        return None;
+    };
+    Some(match (&request.body, vote.filter(|candidate| *candidate != request.from)) {
+        (body, _) if body.term()? < *term => format!("old term {}", body.term()?),
+        (Body::AppendEntries(append), _) => format!("lacks {}", previous(append)),
+        (Body::RequestVote { .. }, Some(other)) => format!("voted for {other}"),
+        (Body::RequestVote { .. }, None) => "log too old".into(),
+        _ => return None,
+    })
+}
+
+/// The entry that the consistency check compares.
+fn previous(append: &AppendEntries) -> String {
+    format!("#{} t{}", append.prev_log_index, append.prev_log_term)
 }
 
 pub(crate) fn is_heartbeat(body: &Body) -> bool {
@@ -54,15 +90,14 @@ fn label(body: &Body) -> String {
         Body::Vote { granted, .. } => if *granted { "Yes" } else { "No" }.into(),
         Body::AppendEntries(request) => match request.entries.first() {
             Some(entry) => {
-                format!("Append #{}\n{}", request.prev_log_index.saturating_add(1), text_of(entry))
+                let index = request.prev_log_index.saturating_add(1);
+                format!("Append #{index}\n{}\nprev {}", text_of(entry), previous(request))
             }
             None => "♥".into(),
         },
         Body::Appended { success: true, index, .. } => format!("OK #{index}"),
         Body::Probe { round, .. } => format!("Probe\nround {round}"),
-        Body::Appended { term, .. } | Body::Probed { term, round: 0 } => {
-            format!("Refused\nterm {term}")
-        }
+        Body::Appended { .. } | Body::Probed { round: 0, .. } => "Refused".into(),
         Body::Probed { round, .. } => format!("OK\nround {round}"),
         Body::InstallSnapshot { snapshot, .. } => format!("Snapshot\nto #{}", snapshot.last_index),
         _ => unreachable!("the other messages are for clients"),
@@ -88,9 +123,10 @@ pub(crate) fn describe(body: &Body) -> (String, &'static str, &'static str) {
                     format!("{}@{} “{}”", index.saturating_add(1), entry.term, text_of(entry)),
                     "order",
                 ),
-                None => (format!("nothing after {index}"), "beat"),
+                None => ("no entry".into(), "beat"),
             };
-            let text = format!("APPEND_ENTRIES term {term}, {what}, commit {commit}");
+            let previous = format!("prev {index}@{}", request.prev_log_term);
+            let text = format!("APPEND_ENTRIES term {term}, {what}, {previous}, commit {commit}");
             (text, sort, "replication.rs: handle_append_entries")
         }
         Body::Appended { term, success, index } => {

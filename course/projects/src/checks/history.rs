@@ -4,34 +4,34 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::message::{AppendEntries, Entry, Latest, Post, Snapshot};
+use crate::message::{AppendEntries, Entry, Latest, Post, Snapshot};
 
 /// An index and a term.
-pub(super) type Point = (usize, u64);
+pub(crate) type Point = (usize, u64);
 
 #[derive(Default)]
-pub(super) struct History {
+pub(crate) struct History {
     /// Each entry, with the term of the one before it.
     entries: BTreeMap<Point, (Entry, u64)>,
     /// Each committed entry, with the term of the leader that committed it.
-    pub(super) committed: Vec<(Entry, u64)>,
+    pub(crate) committed: Vec<(Entry, u64)>,
 }
 
 /// Where a request ends.
-pub(super) fn end_of(request: &AppendEntries) -> Point {
+pub(crate) fn end_of(request: &AppendEntries) -> Point {
     let term = request.entries.last().map_or(request.prev_log_term, |entry| entry.term);
     (request.prev_log_index.saturating_add(request.entries.len()), term)
 }
 
 /// The messages of these entries, without repeats.
-pub(super) fn chat_of(entries: &[Entry]) -> Vec<Post> {
+pub(crate) fn chat_of(entries: &[Entry]) -> Vec<Post> {
     let (posts, mut seen) =
         (entries.iter().filter_map(|entry| entry.post.as_ref()), BTreeSet::new());
     posts.filter(|post| seen.insert((&post.client, post.seq))).cloned().collect()
 }
 
 /// The only right snapshot of a log's first entries.
-pub(super) fn snapshot_of(entries: &[Entry], keep: usize) -> Snapshot {
+pub(crate) fn snapshot_of(entries: &[Entry], keep: usize) -> Snapshot {
     let mut posts = chat_of(entries);
     let latest = |(position, post): (usize, &Post)| {
         (post.client.clone(), Latest { seq: post.seq, position })
@@ -44,12 +44,12 @@ pub(super) fn snapshot_of(entries: &[Entry], keep: usize) -> Snapshot {
 
 impl History {
     /// The first `count` entries, if that many are committed.
-    pub(super) fn prefix(&self, count: usize) -> Option<Vec<Entry>> {
+    pub(crate) fn prefix(&self, count: usize) -> Option<Vec<Entry>> {
         Some(self.committed.get(..count)?.iter().map(|(entry, _)| entry.clone()).collect())
     }
 
     /// Adds the entries of a request. The error is a point that is known with another content.
-    pub(super) fn learn(&mut self, request: &AppendEntries) -> Result<(), Point> {
+    pub(crate) fn learn(&mut self, request: &AppendEntries) -> Result<(), Point> {
         let mut previous = (request.prev_log_index, request.prev_log_term);
         for entry in &request.entries {
             let point = (previous.0.saturating_add(1), entry.term);
@@ -63,7 +63,7 @@ impl History {
     }
 
     /// The terms of the log that ends at this point, if all its entries are known.
-    pub(super) fn terms(&self, (last, mut term): Point) -> Option<Vec<u64>> {
+    pub(crate) fn terms(&self, (last, mut term): Point) -> Option<Vec<u64>> {
         let mut terms = Vec::new();
         for index in (1..=last).rev() {
             terms.push(term);
@@ -73,12 +73,12 @@ impl History {
         Some(terms)
     }
 
-    pub(super) fn entry(&self, point: Point) -> Option<&Entry> {
+    pub(crate) fn entry(&self, point: Point) -> Option<&Entry> {
         self.entries.get(&point).map(|(entry, _)| entry)
     }
 
     /// The leader of `term` commits the first `count` entries of the log that ends at `end`.
-    pub(super) fn commit(&mut self, end: Point, count: usize, term: u64) {
+    pub(crate) fn commit(&mut self, end: Point, count: usize, term: u64) {
         if count > self.committed.len() {
             let points = (1..=count).zip(self.terms(end).unwrap_or_default());
             for point in points.skip(self.committed.len()) {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::message::{Body, Entry, Message, Snapshot};
+use crate::message::{Body, Entry, Message, Snapshot};
 
 #[derive(Serialize)]
 #[serde(tag = "event", rename_all = "lowercase")]
@@ -25,7 +25,7 @@ pub(crate) enum Input<'a> {
     },
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Output {
     #[serde(default)]

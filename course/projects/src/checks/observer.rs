@@ -1,6 +1,6 @@
 //! What watches every run: it checks rules on each message, and infers the servers' states.
 
-use crate::replay::State;
+use super::state::State;
 
 /// Sees each message when it is sent, and again each time that it arrives.
 ///

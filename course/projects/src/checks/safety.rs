@@ -1,45 +1,48 @@
 //! The safety properties of the paper's Figure 3, and the majority behind each election and commit.
 //!
-//! All is judged from messages, so it serves the grader of processes and the simulator alike.
+//! All but [`Safety::holds_committed`] is judged from messages, so it serves processes and cores alike.
 
-pub(super) mod reads;
-pub(super) mod snapshots;
+pub(crate) mod reads;
+pub(crate) mod snapshots;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{History, Point, end_of};
-use super::message::{AppendEntries, Body, Entry, Message};
+use super::state::State;
 use super::view::View;
-use crate::harness::{Breach, Observer, Rule};
-use crate::replay::State;
+use crate::checks::{Breach, Observer, Rule};
+use crate::message::{AppendEntries, Body, Entry, Message};
 
 const ONE_VOTE: Rule = Rule(1, 5, "one vote in a term");
-const ELECTION_SAFETY: Rule = Rule(1, 6, "Election Safety");
-const LEADER_COMPLETENESS: Rule = Rule(2, 1, "Leader Completeness");
+pub(crate) const ELECTION_SAFETY: Rule = Rule(1, 6, "Election Safety");
+pub(crate) const LEADER_COMPLETENESS: Rule = Rule(2, 1, "Leader Completeness");
 const APPEND_ONLY: Rule = Rule(2, 2, "Leader Append-Only");
+const ONE_NO_OP: Rule = Rule(2, 2, "a new leader appends one no-op");
 const BATCH: Rule = Rule(2, 3, "at most 32 entries");
-pub(super) const LOG_MATCHING: Rule = Rule(2, 5, "Log Matching");
+pub(crate) const LOG_MATCHING: Rule = Rule(2, 5, "Log Matching");
 const FOLLOWER_COMMIT: Rule = Rule(2, 6, "a follower commits what its leader says");
 const COMMIT: Rule = Rule(2, 7, "a commit needs a majority");
-pub(super) const STATE_MACHINE_SAFETY: Rule = Rule(2, 8, "State Machine Safety");
-pub(super) const CONFIRM: Rule = Rule(2, 9, "confirm only what is applied");
-pub(super) const SAVE_FIRST: Rule = Rule(3, 2, "save before you send");
-pub(super) const RESTART: Rule = Rule(3, 3, "a restart begins with a commit index of 0");
+pub(crate) const STATE_MACHINE_SAFETY: Rule = Rule(2, 8, "State Machine Safety");
+pub(crate) const CONFIRM: Rule = Rule(2, 9, "confirm only what is applied");
+pub(crate) const SAVE_FIRST: Rule = Rule(3, 2, "save before you send");
+pub(crate) const RESTART: Rule = Rule(3, 3, "a restart begins with a commit index of 0");
 
-pub(super) type Verdict = Result<(), Breach<Message>>;
+pub(crate) type Verdict = Result<(), Breach<Message>>;
 
 #[derive(Default)]
 pub(crate) struct Safety {
     /// The number of servers, with those that the grader plays.
-    pub(super) size: usize,
+    pub(crate) size: usize,
     /// The servers' option `--keep`.
-    pub(super) keep: Option<usize>,
-    pub(super) history: History,
+    pub(crate) keep: Option<usize>,
+    pub(crate) history: History,
     servers: BTreeMap<String, Server>,
     /// The terms that a server of the student has led.
     terms: BTreeMap<u64, Term>,
     /// The message that was first shown or confirmed at each position of the chat.
     chat: BTreeMap<usize, (String, u64)>,
+    /// At each index: the first entry that a core has taken as committed, and the id of that core.
+    applied: Vec<(Entry, String)>,
 }
 
 #[derive(Default)]
@@ -237,11 +240,53 @@ impl Safety {
         }
         let known = &mut self.terms.entry(term).or_default().log;
         known.extend(log.iter().skip(known.len()));
+        self.has_one_no_op(id, request)?;
         self.commits(id, term, request.leader_commit)
     }
 
+    /// Only the first entry of a term is a no-op. Scenarios rely on that for the index of a client's entry.
+    fn has_one_no_op(&self, id: &str, request: &AppendEntries) -> Verdict {
+        let (term, mut previous) = (request.term, request.prev_log_term);
+        let (rule, cause) = if self.servers[id].reads.has_read_latest {
+            (reads::NO_ENTRY, "A read needs no entry.")
+        } else {
+            (
+                ONE_NO_OP,
+                "Only a candidate counts votes: a late vote does not elect the leader again.",
+            )
+        };
+        for (offset, entry) in (1..).zip(&request.entries) {
+            let index = request.prev_log_index.saturating_add(offset);
+            let is_second = entry.post.is_none() && entry.term == term && previous == term;
+            self.at_index(index, rule, !is_second, || {
+                format!("{id} appends a second no-op in term {term}, at index {index}. {cause}")
+            })?;
+            previous = entry.term;
+        }
+        Ok(())
+    }
+
+    /// Checks that the first `commit` entries of a core's `log` are those that all cores have committed there.
+    pub(crate) fn holds_committed(&mut self, id: &str, log: &[Entry], commit: usize) -> Verdict {
+        let own = &log[..commit.min(log.len())];
+        let show = |entry: &Entry| match &entry.post {
+            Some(post) => format!("“{:.20}” of term {}", post.text, entry.term),
+            None => format!("the no-op of term {}", entry.term),
+        };
+        for ((index, entry), (first, server)) in (1..).zip(own).zip(&self.applied) {
+            STATE_MACHINE_SAFETY.require(entry == first, || format!(
+                "At index {index}, {server} has committed {}, and now {id} has {} committed there.", show(first), show(entry)
+            ))?;
+        }
+        let new = own.iter().skip(self.applied.len());
+        self.applied.extend(new.map(|entry| (entry.clone(), id.into())));
+        STATE_MACHINE_SAFETY.require(commit <= log.len(), || {
+            format!("{id} has the commit index {commit}, and its log ends at index {}.", log.len())
+        })
+    }
+
     /// Checks that a server in `term` has a reason to take `index` as committed.
-    pub(super) fn commits(&self, id: &str, term: u64, index: usize) -> Verdict {
+    pub(crate) fn commits(&self, id: &str, term: u64, index: usize) -> Verdict {
         let server = &self.servers[id];
         if index <= server.may_commit {
             return Ok(());

@@ -1,30 +1,33 @@
 //! The rules that one step of one server can break.
 //!
-//! The simulator knows a server's clock and disk. So it can name the step that makes a mistake,
+//! The referee knows a server's clock and disk. So it can name the step that makes a mistake,
 //! where `safety` would have to wait for the harm.
+
+mod chat;
+mod reads;
+pub(crate) mod snapshots;
 
 use std::rc::Rc;
 
+use super::Event;
 use super::lines::Saved;
-use super::record::Event;
-use super::snapshots;
-use crate::harness::Rule;
-use crate::raft::history::end_of;
-use crate::raft::message::{AppendEntries, Body};
-use crate::raft::safety::{LOG_MATCHING, RESTART, SAVE_FIRST, Verdict};
+use crate::checks::Rule;
+use crate::checks::history::end_of;
+use crate::checks::safety::{LOG_MATCHING, RESTART, SAVE_FIRST, Verdict};
+use crate::message::{AppendEntries, Body};
 
 const HIGHER_TERM: Rule = Rule(1, 1, "adopt a higher term");
 const LOWER_TERM: Rule = Rule(1, 2, "refuse a lower term");
 const TIMER: Rule = Rule(1, 3, "the election timer");
 const CAMPAIGN: Rule = Rule(1, 4, "a campaign");
 const VOTE: Rule = Rule(1, 5, "when a vote is granted");
-pub(super) const UP_TO_DATE: Rule = Rule(2, 1, "vote only for a log that is up to date");
-pub(super) const PREVIOUS: Rule = Rule(2, 4, "the previous entry must match");
+pub(crate) const UP_TO_DATE: Rule = Rule(2, 1, "vote only for a log that is up to date");
+pub(crate) const PREVIOUS: Rule = Rule(2, 4, "the previous entry must match");
 const COMMIT_INDEX: Rule = Rule(2, 6, "the commit index");
-pub(super) const ANSWER: Rule = Rule(5, 2, "answer in the same step");
+pub(crate) const ANSWER: Rule = Rule(5, 2, "answer in the same step");
 
 #[derive(Clone, Copy, Default, PartialEq)]
-pub(super) enum Role {
+pub(crate) enum Role {
     #[default]
     Follower,
     Candidate,
@@ -32,36 +35,36 @@ pub(super) enum Role {
 }
 
 impl Role {
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         ["follower", "candidate", "leader"][self as usize]
     }
 }
 
-/// What the simulator knows of a server.
+/// What the referee knows of a server.
 #[derive(Clone, Default)]
-pub(super) struct Server {
-    pub(super) id: &'static str,
-    pub(super) role: Role,
-    pub(super) saved: Rc<Saved>,
-    /// How many entries at the start of `saved.log` the simulator has put back for the snapshot.
-    pub(super) restored: usize,
-    pub(super) commit: usize,
-    pub(super) now: u64,
+pub(crate) struct Server {
+    pub(crate) id: &'static str,
+    pub(crate) role: Role,
+    pub(crate) saved: Rc<Saved>,
+    /// How many entries at the start of `saved.log` the referee has put back for the snapshot.
+    pub(crate) restored: usize,
+    pub(crate) commit: usize,
+    pub(crate) now: u64,
     /// When it last had to restart its election timer.
     timer_restarted: u64,
     /// When it last was allowed to.
     timer_may_have_restarted: u64,
     /// If its chat comes from a snapshot that it has loaded or installed: the rule for doing that.
-    pub(super) origin: Option<Rule>,
+    pub(crate) origin: Option<Rule>,
 }
 
 impl Server {
-    pub(super) fn new(id: &'static str) -> Server {
+    pub(crate) fn new(id: &'static str) -> Server {
         Server { id, ..Server::default() }
     }
 
     /// The server as an event finds it.
-    pub(super) fn at(&self, event: &Event) -> Server {
+    pub(crate) fn at(&self, event: &Event) -> Server {
         match event {
             Event::Start | Event::Restart => Server {
                 saved: Rc::clone(&self.saved),
@@ -73,7 +76,7 @@ impl Server {
         }
     }
 
-    pub(super) fn after(
+    pub(crate) fn after(
         &self,
         event: &Event,
         save: Option<Saved>,
@@ -115,33 +118,33 @@ impl Server {
     }
 }
 
-pub(super) fn is_replication(body: &Body) -> bool {
+pub(crate) fn is_replication(body: &Body) -> bool {
     matches!(body, Body::AppendEntries(_) | Body::InstallSnapshot { .. })
 }
 
-pub(super) struct Transition<'a> {
-    pub(super) before: &'a Server,
-    pub(super) event: &'a Event,
-    pub(super) after: &'a Server,
-    pub(super) sent: &'a [(String, Body)],
+pub(crate) struct Transition<'a> {
+    pub(crate) before: &'a Server,
+    pub(crate) event: &'a Event,
+    pub(crate) after: &'a Server,
+    pub(crate) sent: &'a [(String, Body)],
     /// The number of servers, and their option `--keep`.
-    pub(super) size: usize,
-    pub(super) keep: Option<usize>,
+    pub(crate) size: usize,
+    pub(crate) keep: Option<usize>,
 }
 
 impl Transition<'_> {
     /// `text` continues a sentence that begins with the server's id.
-    pub(super) fn require(&self, rule: Rule, holds: bool, text: &str) -> Verdict {
+    pub(crate) fn require(&self, rule: Rule, holds: bool, text: &str) -> Verdict {
         rule.require(holds, || format!("{} {text}", self.after.id))
     }
 
     /// The message that this step handles.
-    pub(super) fn request(&self) -> Option<&Body> {
+    pub(crate) fn request(&self) -> Option<&Body> {
         if let Event::Message(message, _) = self.event { Some(&message.body) } else { None }
     }
 
     /// The answer to `asker`, and its index in `sent`.
-    pub(super) fn answer(&self, asker: &str) -> Option<(usize, &Body)> {
+    pub(crate) fn answer(&self, asker: &str) -> Option<(usize, &Body)> {
         let is_request = |body: &Body| {
             is_replication(body) || matches!(body, Body::RequestVote { .. } | Body::Probe { .. })
         };
@@ -149,7 +152,7 @@ impl Transition<'_> {
         Some((place, &self.sent[place].1))
     }
 
-    pub(super) fn check_raft(&self) -> Verdict {
+    pub(crate) fn check_raft(&self) -> Verdict {
         let (old, new) = (&self.before.saved, &self.after.saved);
         self.require(HIGHER_TERM, new.term >= old.term, "lowers its term.")?;
         let keeps_vote =

@@ -1,17 +1,17 @@
 //! A server's role, term and log, as far as its messages tell them.
 
 use super::history::{History, Point, end_of};
-use super::message::{Body, Entry};
-use crate::replay::{Cell, State};
+use super::state::{Cell, State};
+use crate::message::{Body, Entry};
 
 /// The page shows this many entries from the end of a log.
 const ENTRIES_SHOWN: usize = 64;
 
 #[derive(Default)]
-pub(super) struct View {
+pub(crate) struct View {
     role: &'static str,
-    pub(super) term: u64,
-    pub(super) commit: usize,
+    pub(crate) term: u64,
+    pub(crate) commit: usize,
     /// The term of each entry.
     terms: Vec<u64>,
     /// A restart can lose anything. So only what the server has said since its start is shown:
@@ -21,12 +21,12 @@ pub(super) struct View {
 }
 
 impl View {
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         (self.role, self.commit) = ("follower", 0);
         (self.said_term, self.said_entries) = (None, None);
     }
 
-    pub(super) fn sent(&mut self, id: &str, body: &Body, history: &History) {
+    pub(crate) fn sent(&mut self, id: &str, body: &Body, history: &History) {
         let term = if let Body::Status { term, .. } = body { Some(*term) } else { body.term() };
         self.said_term =
             if matches!(body, Body::Status { .. }) { term } else { term.max(self.said_term) };
@@ -55,7 +55,7 @@ impl View {
     }
 
     /// The server has this entry, and so all before it.
-    pub(super) fn holds(&mut self, (index, term): Point, history: &History) {
+    pub(crate) fn holds(&mut self, (index, term): Point, history: &History) {
         self.said_entries = self.said_entries.max(Some(index));
         if index > 0
             && self.terms.get(index - 1) != Some(&term)
@@ -65,11 +65,11 @@ impl View {
         }
     }
 
-    pub(super) fn log<'a>(&self, history: &'a History) -> impl Iterator<Item = &'a Entry> {
+    pub(crate) fn log<'a>(&self, history: &'a History) -> impl Iterator<Item = &'a Entry> {
         (1..).zip(&self.terms).filter_map(|(index, term)| history.entry((index, *term)))
     }
 
-    pub(super) fn state(&self, history: &History) -> State {
+    pub(crate) fn state(&self, history: &History) -> State {
         let log = self.log(history).take(self.said_entries.unwrap_or(0));
         let State { log, skipped, .. } = state(self.role, self.term, self.commit, log.collect());
         let (term, log) = (self.said_term, self.said_entries.and(log));
@@ -77,7 +77,7 @@ impl View {
     }
 }
 
-pub(super) fn state(role: &'static str, term: u64, commit: usize, log: Vec<&Entry>) -> State {
+pub(crate) fn state(role: &'static str, term: u64, commit: usize, log: Vec<&Entry>) -> State {
     let cell = |entry: &&Entry| Cell {
         term: entry.term,
         text: entry.post.as_ref().map_or("no-op".into(), |post| format!("{:.20}", post.text)),

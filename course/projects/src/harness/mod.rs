@@ -7,7 +7,6 @@ mod actor;
 mod diagnosis;
 mod frame;
 mod links;
-mod observer;
 mod ports;
 mod process;
 mod run;
@@ -18,12 +17,12 @@ use std::{fs, io, thread};
 
 pub(crate) use actor::Actor;
 pub(crate) use frame::encode;
-pub(crate) use observer::{Breach, Observer, Rule};
 pub(crate) use process::Process;
 pub(crate) use run::Run;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(crate) use crate::checks::{Breach, Observer, Rule};
 use crate::replay::{Broken, Failure};
 
 /// The error is a text for the student.

@@ -14,6 +14,8 @@ fn commits_nothing(run: &Run, complaint: &str) -> Outcome {
 pub(super) fn majority<const SIZE: usize>(run: &Run) -> Outcome {
     let (puppets, followers) = (Puppets::start(run, &FIVE[..SIZE])?, &FIVE[1..=SIZE / 2]);
     let term = puppets.elect(followers)?;
+    run.trace.note("a vote arrives after the election");
+    puppets.tell(followers[0], Body::Vote { term, granted: true })?;
     run.cite("2.3");
     let alice = puppets.propose(followers, term)?;
     run.cite("2.7");

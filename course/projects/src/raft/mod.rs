@@ -4,23 +4,21 @@ mod clients;
 mod commits;
 mod election;
 mod framing;
-mod history;
 #[path = "../../../../textbook/raft/src/message.rs"]
 pub(crate) mod message;
 mod persistence;
 mod puppets;
 mod reads;
 mod replication;
-mod safety;
 pub(crate) mod simulation;
 mod snapshots;
 mod steps;
 mod timers;
-mod view;
 pub(crate) mod watch;
 
 use message::{Body, Entry, Message};
 
+use crate::checks::safety::Safety;
 use crate::harness::{self, Outcome, Protocol, Rule};
 
 type Run = harness::Run<Message>;
@@ -39,7 +37,7 @@ pub(crate) const STAGES: &[Stage] = &[
 ];
 
 impl Protocol for Message {
-    type Observer = safety::Safety;
+    type Observer = Safety;
     const FRAMING: Rule = Rule(0, 1, "frames and their fields");
 
     fn sender(&self) -> &str {

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{slice, thread};
 
-use super::history::Point;
 use super::message::Body;
 use super::puppets::{Puppets, append_entries, entry, request_vote};
 use super::steps::{
     THREE, Writer, agree, leader, restart, restart_at_rest, shows, start, status, without,
 };
 use super::{Run, Stage};
+use crate::checks::history::Point;
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {

@@ -8,10 +8,10 @@ use std::collections::VecDeque;
 use std::net::{TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::history::{Point, end_of};
 use super::message::{AppendEntries, Body, Entry, Message, Post};
 use super::steps::{confirms, send, start, status};
 use super::{Actor, Run};
+use crate::checks::history::{Point, end_of};
 use crate::harness::{Outcome, require};
 
 /// A server may open a connection for each message. Then only the latest are kept.

@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use super::history::{Point, snapshot_of};
 use super::message::{Body, Entry, Message};
 use super::persistence::bytes_in;
 use super::puppets::{Puppets, append_entries, entry, request_vote};
 use super::steps::{THREE, Writer, kept, leader, restart, restart_at_rest, send, start, without};
 use super::{Run, Stage, timers};
+use crate::checks::history::{Point, snapshot_of};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
@@ -213,21 +213,30 @@ fn installs(run: &Run) -> Outcome {
     ends(run, "n1", (9, 8), "A snapshot up to a committed index changes nothing.")?;
     require(install(650, &first[..4])?.is_none(), "n1 accepts the snapshot of an old term.")?;
 
-    let entries = [vec![bobs(800)], posts(800, 9..=9)].concat();
+    let entries = [vec![bobs(750)], posts(750, 9..=9)].concat();
     require(
-        puppets.append("n2", 800, (9, 400), &entries, 11)?.is_some(),
+        puppets.append("n2", 750, (9, 400), &entries, 11)?.is_some(),
         "n1 refuses entries that continue the snapshot.",
     )?;
     ends(run, "n1", (10, 9), "A snapshot also replaces the table of clients.")?;
 
-    // Here no new term causes the save. If n1 campaigns in between, it refuses the snapshot.
+    // n1 may have no snapshot of its own up to here, so only its commit index tells that this one is late.
     let third = [second, entries, posts(800, 10..=10)].concat();
+    require(install(800, &third[..10])? == Some(10), success)?;
+    ends(
+        run,
+        "n1",
+        (10, 9),
+        "Compare a snapshot with the commit index, not with your own snapshot.",
+    )?;
+
+    // Here no new term causes the save. If n1 campaigns in between, it refuses the snapshot.
     let request =
-        Message { from: "n2".into(), body: append_entries(800, (11, 800), &third[11..], 0) };
+        Message { from: "n2".into(), body: append_entries(800, (11, 750), &third[11..], 0) };
     run.trace.arrow("n2", "n3", &request);
-    let last = install(800, &third)?.unwrap_or(11);
+    let last = install(800, &third)?.map_or((11, 750), |index| (index, 800));
     restart_at_rest(run)?;
-    require(has(900, (last, 800))?, "n1 has lost the snapshot that it had acknowledged.")
+    require(has(900, last)?, "n1 has lost the snapshot that it had acknowledged.")
 }
 
 fn heartbeats(run: &Run) -> Outcome {

@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use super::message::{Body, Message, Post};
 use super::{Actor, Run};
+pub(super) use crate::checks::FIVE;
 use crate::harness::{Outcome, require};
 
 pub(super) const THREE: [&str; 3] = ["n1", "n2", "n3"];
-pub(super) const FIVE: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 /// How long a writer waits for one server.
 const POST_TIMEOUT: Duration = Duration::from_secs(2);
 

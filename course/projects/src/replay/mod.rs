@@ -11,6 +11,8 @@ use std::{fmt, fs, io};
 
 use serde::Serialize;
 
+pub(crate) use crate::checks::state::State;
+
 #[derive(Serialize)]
 pub(crate) struct Replay {
     pub(crate) note: String,
@@ -39,25 +41,6 @@ pub(crate) struct Step {
     pub(crate) is_unrelated: bool,
     pub(crate) sort: Option<&'static str>,
     pub(crate) states: BTreeMap<String, State>,
-}
-
-#[derive(Clone, Default, PartialEq, Serialize)]
-pub(crate) struct State {
-    pub(crate) role: &'static str,
-    pub(crate) term: Option<u64>,
-    pub(crate) log: Option<Vec<Cell>>,
-    pub(crate) skipped: usize,
-    pub(crate) commit: Option<usize>,
-    pub(crate) clock: Option<BTreeMap<String, u64>>,
-    pub(crate) held: Option<Vec<String>>,
-    pub(crate) fields: BTreeMap<&'static str, String>,
-}
-
-/// An entry of a log.
-#[derive(Clone, PartialEq, Serialize)]
-pub(crate) struct Cell {
-    pub(crate) term: u64,
-    pub(crate) text: String,
 }
 
 /// The report on a failed run.

@@ -36,6 +36,7 @@ import { Diagram } from "./diagram.js";
  * @property {Record<string, string>} [fields]
  * @property {string[]} [notes] Short lines that the lecture view writes beside the node.
  * @property {Record<string, number>} [matched] For the lecture view: a leader's match index of each follower.
+ * @property {Record<string, number>} [next] The same for its next index.
  * @property {Record<string, string>} [links] For the lecture view: the kind of the link to each neighbour, such as "lazy".
  */
 

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Safety, Verdict};
-use crate::harness::Rule;
-use crate::raft::message::{Body, Message};
+use crate::checks::Rule;
+use crate::message::{Body, Message};
 
 pub(crate) const ONLY_LEADERS: Rule = Rule(6, 1, "only a leader answers READ_LATEST");
+pub(crate) const NO_ENTRY: Rule = Rule(6, 2, "a read appends no entry");
 pub(crate) const PROBED: Rule = Rule(6, 4, "the answer to PROBE");
 pub(crate) const MAJORITY: Rule = Rule(6, 5, "a read waits for a majority");
 const OWN_ENTRY: Rule = Rule(6, 6, "a read waits for the leader's no-op");
@@ -17,13 +18,15 @@ type Round = (u64, u64);
 
 /// The reads and probes of one server.
 #[derive(Default)]
-pub(super) struct Reads {
+pub(crate) struct Reads {
     /// Each client's latest read. It stays after a restart, because its answer may be seen late.
     by_client: BTreeMap<String, Read>,
     /// The highest round that the server has sent.
     latest: Round,
     /// The probes that have reached it.
     probes: BTreeSet<Round>,
+    /// Whether any `READ_LATEST` has reached it.
+    pub(super) has_read_latest: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -38,11 +41,11 @@ pub(crate) struct Read {
 }
 
 impl Reads {
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.by_client.values_mut().for_each(|read| read.is_waiting = false);
     }
 
-    pub(super) fn after(&self, client: &str) -> usize {
+    pub(crate) fn after(&self, client: &str) -> usize {
         self.by_client.get(client).map_or(0, |read| read.after)
     }
 }
@@ -60,7 +63,7 @@ impl Safety {
         [led.leader.as_str()].into_iter().chain(fresh.map(|(id, _)| id.as_str())).collect()
     }
 
-    pub(super) fn arrived_for_read(&mut self, from: &str, to: &str, body: &Body) {
+    pub(crate) fn arrived_for_read(&mut self, from: &str, to: &str, body: &Body) {
         let Some(server) = self.servers.get_mut(to) else { return };
         match *body {
             Body::Read { after } | Body::ReadLatest { after } => {
@@ -68,6 +71,7 @@ impl Safety {
                 let position = self.chat.keys().next_back().copied().unwrap_or(0);
                 let read = Read { after, is_waiting, earlier: server.reads.latest, position };
                 server.reads.by_client.insert(from.into(), read);
+                server.reads.has_read_latest |= is_waiting;
             }
             Body::Probe { term, round } => drop(server.reads.probes.insert((term, round))),
             Body::Probed { term, round: round @ 1.. } if from != to => {
@@ -80,7 +84,7 @@ impl Safety {
         }
     }
 
-    pub(super) fn sent_for_read(&mut self, from: &str, to: &str, body: &Body) -> Verdict {
+    pub(crate) fn sent_for_read(&mut self, from: &str, to: &str, body: &Body) -> Verdict {
         let reads = &mut self.servers.get_mut(from).expect("it has started").reads;
         match *body {
             Body::Probe { term, round } => {
@@ -126,11 +130,18 @@ impl Safety {
         OWN_ENTRY.require(has_committed, || format!(
             "{id} answers {client}'s READ_LATEST before an entry of term {term} is committed. Until then its commit index may lag."
         ))?;
+        read.check_latest(id, client, answer)
+    }
+}
+
+impl Read {
+    /// Checks that `answer` has all that was shown or confirmed before this read.
+    pub(crate) fn check_latest(&self, id: &str, client: &str, answer: &Body) -> Verdict {
         let Body::Messages { posts } = answer else { return Ok(()) };
-        let end = read.after.saturating_add(posts.len());
-        LATEST.require(end >= read.position || posts.len() >= 32, || format!(
+        let end = self.after.saturating_add(posts.len());
+        LATEST.require(end >= self.position || posts.len() >= 32, || format!(
             "{id} shows {client} the chat up to position {end}. Position {} was shown or confirmed before that read began.",
-            read.position
+            self.position
         ))
     }
 }

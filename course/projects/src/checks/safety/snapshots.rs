@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 
 use super::{Safety, Verdict};
-use crate::harness::Rule;
-use crate::raft::history::snapshot_of;
-use crate::raft::message::{Latest, Snapshot};
+use crate::checks::Rule;
+use crate::checks::history::snapshot_of;
+use crate::message::{Latest, Snapshot};
 
 pub(crate) const KEEP: Rule = Rule(7, 1, "the chat keeps its latest messages");
 pub(crate) const CLIENTS: Rule = Rule(7, 2, "the table of clients");

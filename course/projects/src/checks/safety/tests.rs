@@ -1,5 +1,9 @@
 use super::*;
-use crate::raft::puppets::entry;
+use crate::message::Post;
+
+fn entry(term: u64, seq: u64, text: &str) -> Entry {
+    Entry { term, post: Some(Post { client: "alice".into(), seq, text: text.into(), time: 0 }) }
+}
 
 fn cluster(size: usize) -> Safety {
     let mut safety = Safety { size, ..Safety::default() };
@@ -67,4 +71,24 @@ fn each_property_of_the_logs_is_checked() {
         assert_eq!(pass(safety, "n2", "n3", vote(2)), None);
         assert_eq!(pass(safety, from, to, body), Some(rule));
     }
+}
+
+#[test]
+fn a_second_no_op_is_blamed_on_a_read_only_after_a_read() {
+    let (safety, no_op) = (&mut cluster(3), Entry { term: 1, post: None });
+    let log = [no_op.clone(), entry(1, 1, "a"), no_op];
+    assert_eq!(pass(safety, "n2", "n1", vote(1)), None);
+    assert_eq!(pass(safety, "n1", "n2", append(1, &log[..2], 0)), None);
+    assert_eq!(pass(safety, "n1", "n2", append(1, &log, 0)), Some(ONE_NO_OP));
+    assert_eq!(pass(safety, "bob", "n1", Body::ReadLatest { after: 0 }), None);
+    assert_eq!(pass(safety, "n1", "n2", append(1, &log, 0)), Some(reads::NO_ENTRY));
+}
+
+#[test]
+fn logs_may_differ_only_after_their_commit_indexes() {
+    let safety = &mut cluster(3);
+    let logs = ["b", "c"].map(|text| [entry(1, 1, "a"), entry(1, 2, text)]);
+    let verdicts = [(0, 2), (1, 1), (1, 2), (0, 3)]
+        .map(|(log, commit)| safety.holds_committed("n1", &logs[log], commit).is_ok());
+    assert_eq!(verdicts, [true, true, false, false]);
 }

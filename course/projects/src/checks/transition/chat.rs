@@ -1,18 +1,18 @@
 //! The rules for what a server shows and confirms. Its saved log and its commit index determine both.
 
-use super::record::Event;
-use super::rules::{ANSWER, Server, Transition};
-use crate::harness::Rule;
-use crate::raft::history::{History, chat_of};
-use crate::raft::message::{Body, Entry, Post};
-use crate::raft::safety::reads::{LATEST, Read};
-use crate::raft::safety::snapshots::{CLIENTS, KEEP};
-use crate::raft::safety::{CONFIRM, STATE_MACHINE_SAFETY, Verdict};
+use super::{ANSWER, Server, Transition};
+use crate::checks::Event;
+use crate::checks::Rule;
+use crate::checks::history::chat_of;
+use crate::checks::safety::reads::{LATEST, Read};
+use crate::checks::safety::snapshots::{CLIENTS, KEEP};
+use crate::checks::safety::{CONFIRM, Verdict};
+use crate::message::{Body, Entry, Post};
 
-pub(super) const APPLY: Rule = Rule(2, 8, "the positions of the chat");
-pub(super) const READ: Rule = Rule(2, 10, "READ shows the chat");
-pub(super) const REPEAT: Rule = Rule(4, 1, "a repeat changes nothing");
-pub(super) const POSITION: Rule = Rule(4, 2, "a repeat gets the original's position");
+pub(crate) const APPLY: Rule = Rule(2, 8, "the positions of the chat");
+pub(crate) const READ: Rule = Rule(2, 10, "READ shows the chat");
+pub(crate) const REPEAT: Rule = Rule(4, 1, "a repeat changes nothing");
+pub(crate) const POSITION: Rule = Rule(4, 2, "a repeat gets the original's position");
 
 impl Server {
     fn committed(&self) -> &[Entry] {
@@ -20,7 +20,7 @@ impl Server {
     }
 
     /// Whether `answer` confirms a message whose client has a later one in the chat, and so no longer waits.
-    pub(super) fn is_superseded(&self, client: &str, answer: &Body) -> bool {
+    pub(crate) fn is_superseded(&self, client: &str, answer: &Body) -> bool {
         let mut posts = self.committed().iter().filter_map(|entry| entry.post.as_ref());
         matches!(answer, Body::Posted { seq, .. } if posts.any(|post| post.client == client && post.seq > *seq))
     }
@@ -28,14 +28,7 @@ impl Server {
 
 impl Transition<'_> {
     /// `reads` are those that waited before the step.
-    pub(super) fn check_chat(&self, history: &History, reads: &[(String, Read)]) -> Verdict {
-        let own = self.after.committed().iter().map(|entry| entry.term);
-        let committed = history.committed.iter().take(self.after.commit);
-        self.require(
-            STATE_MACHINE_SAFETY,
-            own.eq(committed.map(|(entry, _)| entry.term)),
-            "has other entries up to its commit index than those that were committed.",
-        )?;
+    pub(crate) fn check_chat(&self, reads: &[(String, Read)]) -> Verdict {
         for (place, (to, body)) in self.sent.iter().enumerate() {
             let read = reads.iter().find(|(reader, _)| reader == to);
             let verdict = match (body, read) {

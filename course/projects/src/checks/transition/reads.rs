@@ -1,18 +1,16 @@
 //! What a server must do for `READ_LATEST` in each step. `safety::reads` checks that it answers no earlier.
 
-use super::record::Event;
-use super::rules::{Role, Transition};
-use super::world::READERS;
-use crate::harness::Rule;
-use crate::raft::message::Body;
-use crate::raft::safety::reads::{LATEST, MAJORITY, ONLY_LEADERS, PROBED, Read};
-use crate::raft::safety::{Safety, Verdict};
+use super::{Role, Transition};
+use crate::checks::Event;
+use crate::checks::Rule;
+use crate::checks::safety::reads::{LATEST, MAJORITY, NO_ENTRY, ONLY_LEADERS, PROBED, Read};
+use crate::checks::safety::{Safety, Verdict};
+use crate::message::Body;
 
-const NO_ENTRY: Rule = Rule(6, 2, "a read appends no entry");
 const ROUND: Rule = Rule(6, 3, "a read starts a new round");
 
 impl Transition<'_> {
-    pub(super) fn check_reads(&self, safety: &Safety) -> Verdict {
+    pub(crate) fn check_reads(&self, safety: &Safety) -> Verdict {
         if let Event::Message(message, _) = self.event {
             match message.body {
                 Body::Probe { term, round } => self.check_probe(&message.from, term, round)?,
@@ -23,15 +21,22 @@ impl Transition<'_> {
                 _ => {}
             }
         }
-        for (place, (to, body)) in self.sent.iter().enumerate() {
-            let is_refusal = matches!(body, Body::NotLeader { .. });
-            let is_wrong =
-                is_refusal && self.after.role == Role::Leader && READERS.contains(&&**to);
-            let text = "leads, and answers a read with NOT_LEADER. The read must wait.";
-            self.require(ONLY_LEADERS, !is_wrong, text).map_err(|breach| breach.by(place))?;
-        }
         let waiting = safety.waiting_reads(self.after.id);
         waiting.iter().try_for_each(|(reader, read)| self.check_waiting(reader, read, safety))
+    }
+
+    /// The answers to the `reads` that waited before this step.
+    pub(crate) fn check_answers(&self, reads: &[(String, Read)]) -> Verdict {
+        for (reader, read) in reads {
+            let Some((place, answer)) = self.answer(reader) else { continue };
+            let is_wrong =
+                matches!(answer, Body::NotLeader { .. }) && self.after.role == Role::Leader;
+            let text = "leads, and answers a read with NOT_LEADER. The read must wait.";
+            self.require(ONLY_LEADERS, !is_wrong, text)
+                .and_then(|()| read.check_latest(self.after.id, reader, answer))
+                .map_err(|breach| breach.by(place))?;
+        }
+        Ok(())
     }
 
     fn check_probe(&self, leader: &str, term: u64, round: u64) -> Verdict {

@@ -1,22 +1,22 @@
 //! The rules for snapshots.
 //!
-//! The simulator checks each saved snapshot, and puts the committed entries back in its place. So
+//! The referee checks each saved snapshot, and puts the committed entries back in its place. So
 //! all other rules see a whole log. `refine` then names the rule of stage 7 that lies behind their breach.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::chat;
-use super::lines::Saved;
-use super::record::Event;
-use super::rules::{PREVIOUS, Role, Server, Transition, UP_TO_DATE, is_replication};
-use crate::harness::{Breach, Rule};
-use crate::raft::message::{Body, Message, Snapshot};
-use crate::raft::safety::reads::LATEST;
-use crate::raft::safety::snapshots::{CLIENTS, KEEP, TAKE};
-use crate::raft::safety::{LOG_MATCHING, SAVE_FIRST, Safety, Verdict};
+use super::{PREVIOUS, Role, Server, Transition, UP_TO_DATE, is_replication};
+use crate::checks::Event;
+use crate::checks::lines::Saved;
+use crate::checks::safety::reads::LATEST;
+use crate::checks::safety::snapshots::{CLIENTS, KEEP, TAKE};
+use crate::checks::safety::{LOG_MATCHING, SAVE_FIRST, Safety, Verdict};
+use crate::checks::{Breach, Rule};
+use crate::message::{Body, Message, Snapshot};
 
-pub(super) const LOAD: Rule = Rule(7, 4, "a restart begins at the snapshot");
+pub(crate) const LOAD: Rule = Rule(7, 4, "a restart begins at the snapshot");
 const LAST_ENTRY: Rule = Rule(7, 5, "the snapshot stands for its last entry");
 const SEND: Rule = Rule(7, 6, "a leader sends its snapshot");
 const INSTALL: Rule = Rule(7, 7, "installing a snapshot");
@@ -27,7 +27,7 @@ fn is_install(event: &Event) -> bool {
 }
 
 /// The new value of [`Server::origin`]. A snapshot of the server's own shows that its chat is right.
-pub(super) fn origin(before: &Server, event: &Event, after: &Server) -> Option<Rule> {
+pub(crate) fn origin(before: &Server, event: &Event, after: &Server) -> Option<Rule> {
     match event {
         Event::Restart if before.saved.compacted() > 0 => Some(LOAD),
         _ if after.saved.compacted() == before.saved.compacted() => before.origin,
@@ -48,7 +48,7 @@ fn blame_origin(breach: Breach<Message>, origin: Option<Rule>) -> Breach<Message
 }
 
 /// Checks the snapshot that a server has just saved, and returns the same server with its whole log.
-pub(super) fn expand(
+pub(crate) fn expand(
     mut after: Server,
     before: &Server,
     event: &Event,
@@ -90,7 +90,7 @@ pub(super) fn expand(
 }
 
 impl Transition<'_> {
-    pub(super) fn check_install(&self, leader: &str, term: u64, snapshot: &Snapshot) -> Verdict {
+    pub(crate) fn check_install(&self, leader: &str, term: u64, snapshot: &Snapshot) -> Verdict {
         let Some((place, &Body::Appended { success, index, .. })) = self.answer(leader) else {
             return self.require(INSTALL, false, "does not answer INSTALL_SNAPSHOT with APPENDED.");
         };
@@ -125,7 +125,7 @@ impl Transition<'_> {
             .map_err(|breach| breach.by(place))
     }
 
-    pub(super) fn check_compaction(&self) -> Verdict {
+    pub(crate) fn check_compaction(&self) -> Verdict {
         let (Some(keep), Server { saved, commit, role, .. }) = (self.keep, self.after) else {
             return Ok(());
         };
@@ -149,7 +149,7 @@ impl Transition<'_> {
     }
 
     /// If the snapshot bears on a breach of an earlier stage's rule, the mistake is in the newer code.
-    pub(super) fn refine(&self, breach: Breach<Message>) -> Breach<Message> {
+    pub(crate) fn refine(&self, breach: Breach<Message>) -> Breach<Message> {
         let (old, new) = (&self.before.saved, &self.after.saved);
         let Some(rule) = breach.rule.filter(|_| new.compacted() > 0) else { return breach };
         let previous = |body: Option<&Body>| match body {

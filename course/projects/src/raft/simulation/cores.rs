@@ -10,7 +10,7 @@ use std::{fs, thread};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::lines::{Input, Output};
+use crate::checks::lines::{Input, Output};
 use crate::harness::{Breach, Process, Protocol, require};
 use crate::raft::message::{Body, Message};
 use crate::raft::steps::FIVE;

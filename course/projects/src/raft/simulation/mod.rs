@@ -1,18 +1,14 @@
 //! Stages 5 to 7: the student's Raft without sockets and clocks, in runs that a seed determines.
 //!
 //! `schedule` chooses the actions of a run, and `world` performs them on the student's `cores`.
-//! `rules`, `chat`, `reads` and `snapshots` judge each step.
-//! If one fails, `shrink` removes the actions that the failure does not need.
+//! The referee of `checks` judges each step.
+//! If a step fails, `shrink` removes the actions that the failure does not need.
 
-mod chat;
 pub(super) mod cores;
-pub(super) mod lines;
-mod reads;
 mod record;
-mod rules;
 mod schedule;
 mod shrink;
-mod snapshots;
+pub(crate) mod traffic;
 mod world;
 
 use std::ops::RangeInclusive;
@@ -25,9 +21,10 @@ use world::{Action, Setup, World};
 
 use super::Stage;
 use super::message::Message;
-use super::safety::Verdict;
+use crate::Findings;
+use crate::checks::safety::Verdict;
 use crate::harness::{Breach, Rule};
-use crate::replay::{Broken, Failure, Replay};
+use crate::replay::{Broken, Replay};
 
 /// The first stage in the simulator. It has no scenarios with processes.
 pub(crate) const STAGE: Stage = Stage { number: 5, name: "simulation", scenarios: &[] };
@@ -48,13 +45,13 @@ pub(crate) fn seed_count(stage: &str) -> Option<u64> {
     (stage.number >= STAGE.number).then_some(if stage.number == STAGE.number { 200 } else { 40 })
 }
 
-/// Runs the seeds until one fails. `None` stands for a pass.
+/// Runs the seeds until one fails. A pass of stage 5 comes with the traffic of the program.
 pub(crate) fn grade(
     stage: &Stage,
     program: &[String],
     seeds: RangeInclusive<u64>,
     runs: &Path,
-) -> io::Result<Option<Failure>> {
+) -> io::Result<Findings> {
     let folder = runs.join(format!("{}-{:08x}", stage.name, fastrand::u32(..)));
     fs::create_dir_all(&folder)?;
     let mut cores = Cores::start(program, &folder)?;
@@ -77,17 +74,20 @@ pub(crate) fn grade(
                 cause.flatten().unwrap_or((setup, actions, steps, breach));
             let whole = report(setup.seed, &steps, &breach, steps.len());
             let replay = shortest(setup, &mut cores, actions, &breach).unwrap_or(whole);
-            return replay.publish(stage.name, breach.rule.unwrap_or(LINES).2, &folder).map(Some);
+            let failure = replay.publish(stage.name, breach.rule.unwrap_or(LINES).2, &folder)?;
+            return Ok(Findings { failure: Some(failure), traffic: None });
         }
     }
+    let traffic = (stage.number == STAGE.number).then(|| traffic::measure(&mut cores)).flatten();
     drop(cores);
-    fs::remove_dir_all(folder).map(|()| None)
+    fs::remove_dir_all(folder).map(|()| Findings { failure: None, traffic })
 }
 
 fn run(world: &mut World) -> Verdict {
     world.start()?;
     schedule::storm(world)?;
-    schedule::calm(world)
+    schedule::calm(world)?;
+    schedule::echo(world)
 }
 
 type FailedRun = (Setup, Vec<Action>, Vec<Record>, Breach<Message>);

@@ -3,21 +3,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::rules::Server;
+use crate::checks::transition::Server;
+use crate::checks::{Event, view};
 use crate::harness::Protocol;
 use crate::raft::message::Message;
-use crate::raft::view;
 use crate::replay::Step;
-
-#[derive(Clone)]
-pub(super) enum Event {
-    Start,
-    Restart,
-    /// This many milliseconds pass.
-    Tick(u64),
-    /// A message, and the step in which a server sent it.
-    Message(Rc<Message>, Option<usize>),
-}
 
 pub(super) struct Record {
     pub(super) event: Event,

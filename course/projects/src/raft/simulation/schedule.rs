@@ -1,24 +1,26 @@
-//! Chooses the actions of a run: first a storm of faults, and then a calm in which Raft must recover.
+//! Chooses the actions of a run: a storm of faults, a calm in which Raft must recover, and an echo of old messages.
+
+use std::mem;
 
 use fastrand::Rng;
 
-use super::rules::Role;
 use super::world::{CLIENTS, Kind, READERS, World};
+use crate::checks::safety::Verdict;
+use crate::checks::transition::Role;
 use crate::harness::Rule;
-use crate::raft::safety::Verdict;
 
 pub(super) const PROGRESS: Rule = Rule(5, 4, "progress without faults");
 pub(super) const STORM_STEPS: usize = 300;
-const HEARTBEAT: Kind = Kind::Tick { millis: 101 };
+pub(super) const HEARTBEAT: Kind = Kind::Tick { millis: 101 };
 /// Longer than any election timeout, so that one action causes a campaign.
-const TIMEOUT: Kind = Kind::Tick { millis: 2100 };
+pub(super) const TIMEOUT: Kind = Kind::Tick { millis: 2100 };
 /// Thirty seconds of heartbeats.
 const CALM_ROUNDS: usize = 300;
 const STEPS_MAX: usize = 20_000;
 
 /// Each seed has its own rates of faults, because different mistakes need different runs.
 pub(super) fn storm(world: &mut World) -> Verdict {
-    let (rng, size) = (&mut Rng::with_seed(world.setup.seed), world.servers.len());
+    let (rng, size) = (&mut Rng::with_seed(world.setup.seed), world.servers().len());
     let (loss, disorder, unrest) = (rng.u8(..30), rng.u8(..60), rng.u8(10..100));
     let cuts = rng.u8(..70);
     let (mut flying, mut known, mut sides) = (Vec::new(), 0, vec![false; size]);
@@ -27,8 +29,9 @@ pub(super) fn storm(world: &mut World) -> Verdict {
         known = world.packets.len();
         let batch = if rng.u8(..100) < cuts { pick(rng, 3) } else { usize::MAX };
         let anybody = pick(rng, size);
-        let with_role =
-            |role| (0..size).map(|n| (anybody + n) % size).find(|n| world.servers[*n].role == role);
+        let with_role = |role| {
+            (0..size).map(|n| (anybody + n) % size).find(|n| world.servers()[*n].role == role)
+        };
         let (leader, candidate) = (with_role(Role::Leader), with_role(Role::Candidate));
         if !flying.is_empty() && rng.u8(..100) < 85 {
             let place = if rng.u8(..100) < disorder { pick(rng, flying.len()) } else { 0 };
@@ -85,26 +88,21 @@ fn deliver(world: &mut World, packet: usize, batch: usize) -> Verdict {
 
 /// All clocks run alike, and every new message arrives, until alice's next one is in all chats.
 pub(super) fn calm(world: &mut World) -> Verdict {
-    let (size, before, mut next) = (world.servers.len(), world.confirmed[0], world.packets.len());
+    let (size, before, mut next) = (world.servers().len(), world.confirmed[0], world.packets.len());
     for round in 0..CALM_ROUNDS {
         for server in 0..size {
             world.act(server, HEARTBEAT)?;
             if round % 5 == 0
-                && world.servers[server].role == Role::Leader
+                && world.servers()[server].role == Role::Leader
                 && world.confirmed[0] == before
             {
                 world.act(server, Kind::Post { client: 0 })?;
             }
-            while next < world.packets.len() {
-                PROGRESS.require(world.steps.len() < STEPS_MAX, || {
-                    "The servers answer each other without end, while no time passes.".into()
-                })?;
-                deliver(world, next, usize::MAX)?;
-                next += 1;
-            }
+            settle(world, &mut next, None)?;
         }
-        let longest = world.servers.iter().map(|server| server.saved.log.len()).max();
-        if world.confirmed[0] > before && world.servers.iter().all(|it| Some(it.commit) == longest)
+        let longest = world.servers().iter().map(|server| server.saved.log.len()).max();
+        if world.confirmed[0] > before
+            && world.servers().iter().all(|it| Some(it.commit) == longest)
         {
             return (0..size).try_for_each(|server| world.act(server, Kind::Read { after: 0 }));
         }
@@ -115,4 +113,32 @@ pub(super) fn calm(world: &mut World) -> Verdict {
         "alice's POST is not confirmed"
     };
     PROGRESS.require(false, || format!("After 30 s without a fault, {lack}."))
+}
+
+/// Delivers the messages from the packet `next` on, and all that they cause, except to one server.
+pub(super) fn settle(world: &mut World, next: &mut usize, unreachable: Option<usize>) -> Verdict {
+    while *next < world.packets.len() {
+        PROGRESS.require(world.steps.len() < STEPS_MAX, || {
+            "The servers answer each other without end, while no time passes.".into()
+        })?;
+        if Some(world.packets[*next].to) != unreachable {
+            deliver(world, *next, usize::MAX)?;
+        }
+        *next += 1;
+    }
+    Ok(())
+}
+
+/// Each server gets a late repeat of every type of message. The storm seldom picks the rare types.
+pub(super) fn echo(world: &mut World) -> Verdict {
+    let mut repeated = Vec::new();
+    for index in (0..world.packets.len()).rev() {
+        let packet = &world.packets[index];
+        let kind = (packet.to, mem::discriminant(&packet.message.body));
+        if !repeated.contains(&kind) {
+            repeated.push(kind);
+            deliver(world, index, usize::MAX)?;
+        }
+    }
+    (0..world.servers().len()).try_for_each(|server| world.act(server, Kind::LateSnapshot))
 }

@@ -7,14 +7,13 @@ use std::mem::{self, Discriminant};
 use std::rc::Rc;
 
 use super::cores::Cores;
-use super::lines::{Input, Output, Saved};
-use super::record::{Event, Record};
-use super::rules::{Server, Transition};
-use super::snapshots;
-use crate::harness::{Breach, Observer};
+use super::record::Record;
+use crate::checks::history::snapshot_of;
+use crate::checks::lines::{Input, Output, Saved};
+use crate::checks::safety::Verdict;
+use crate::checks::transition::{Role, Server};
+use crate::checks::{Breach, Event, FIVE, Referee};
 use crate::raft::message::{Body, Message};
-use crate::raft::safety::{Safety, Verdict};
-use crate::raft::steps::FIVE;
 
 pub(super) const CLIENTS: [&str; 3] = ["alice", "bob", "carol"];
 pub(super) const READERS: [&str; 2] = ["dave", "erin"];
@@ -64,6 +63,8 @@ pub(super) enum Kind {
     LatePost {
         client: usize,
     },
+    /// A follower gets a snapshot that ends just before its commit index, as if it had been delayed.
+    LateSnapshot,
     Read {
         after: usize,
     },
@@ -86,15 +87,14 @@ pub(super) struct Origin {
 pub(super) struct Packet {
     pub(super) origin: Origin,
     pub(super) to: usize,
-    message: Rc<Message>,
+    pub(super) message: Rc<Message>,
     step: usize,
 }
 
 pub(super) struct World<'a> {
     pub(super) setup: Setup,
     cores: &'a mut Cores,
-    safety: Safety,
-    pub(super) servers: Vec<Server>,
+    referee: Referee,
     pub(super) packets: Vec<Packet>,
     /// The number of each client's last confirmed message.
     pub(super) confirmed: [u64; CLIENTS.len()],
@@ -105,19 +105,24 @@ pub(super) struct World<'a> {
 
 impl World<'_> {
     pub(super) fn new(setup: Setup, cores: &mut Cores) -> World<'_> {
-        let mut safety = Safety::default();
-        safety.size = [5, 3, 4][(setup.seed % 3) as usize];
-        safety.keep = setup.keep();
-        let servers = FIVE[..safety.size].iter().map(|id| Server::new(id)).collect();
+        let mut referee = Referee::new([5, 3, 4][(setup.seed % 3) as usize], setup.keep());
+        referee.has_late_repeats = setup.has_reads();
         let (packets, confirmed, actions, steps) = Default::default();
-        World { setup, cores, safety, servers, packets, confirmed, actions, steps }
+        World { setup, cores, referee, packets, confirmed, actions, steps }
+    }
+
+    pub(super) fn servers(&self) -> &[Server] {
+        &self.referee.servers
     }
 
     pub(super) fn start(&mut self) -> Verdict {
         let verdict =
-            (0..self.servers.len()).try_for_each(|server| self.step(server, 0, Event::Start));
-        self.steps =
-            vec![Record { event: Event::Start, servers: self.servers.clone(), sent: Vec::new() }];
+            (0..self.servers().len()).try_for_each(|server| self.step(server, 0, Event::Start));
+        self.steps = vec![Record {
+            event: Event::Start,
+            servers: self.servers().to_vec(),
+            sent: Vec::new(),
+        }];
         verdict
     }
 
@@ -143,8 +148,12 @@ impl World<'_> {
             Kind::Post { client } => post(client, self.confirmed[client] + 1),
             Kind::LatePost { client } if self.confirmed[client] < 2 => return Ok(()),
             Kind::LatePost { client } => post(client, 1),
+            Kind::LateSnapshot => match self.late_snapshot(&self.servers()[action.server]) {
+                Some(message) => Event::Message(message.into(), None),
+                None => return Ok(()),
+            },
             Kind::ReadLatest { reader, after } => {
-                let waiting = self.safety.waiting_reads(FIVE[action.server]);
+                let waiting = self.referee.safety.waiting_reads(FIVE[action.server]);
                 if waiting.iter().any(|(name, _)| name == READERS[reader]) {
                     return Ok(());
                 }
@@ -168,35 +177,29 @@ impl World<'_> {
         self.step(action.server, action.number, event)
     }
 
+    /// The snapshot that the leader of a follower's term could have sent one commit ago.
+    fn late_snapshot(&self, follower: &Server) -> Option<Message> {
+        let (term, keep) = (follower.saved.term, self.setup.keep()?);
+        let leads = |other: &&Server| other.role == Role::Leader && other.saved.term == term;
+        let leader = self.servers().iter().find(leads).filter(|leader| leader.id != follower.id)?;
+        let index = follower.commit.min(leader.commit).checked_sub(1).filter(|index| *index > 0)?;
+        let snapshot = snapshot_of(&self.referee.safety.history.prefix(index)?, keep);
+        Some(Message { from: leader.id.into(), body: Body::InstallSnapshot { term, snapshot } })
+    }
+
     /// Gives an event to a core, and judges its answer.
     fn step(&mut self, server: usize, number: usize, event: Event) -> Verdict {
-        let (id, before) = (FIVE[server], self.servers[server].at(&event));
+        let before = self.servers()[server].at(&event);
         let record =
             Record { event: event.clone(), servers: vec![before.clone()], sent: Vec::new() };
         self.steps.push(record);
-        let Output { mut send, save, commit } = self.ask(server, number, &before, &event)?;
-        // The order of a hash map must not change the run.
-        send.sort_by(|a, b| a.0.cmp(&b.0));
-        // The report shows the server as it has answered, even if its snapshot is wrong.
-        let after = before.after(&event, save, commit, &send);
-        self.steps.last_mut().into_iter().for_each(|record| record.servers = vec![after.clone()]);
-        let after = snapshots::expand(after, &before, &event, &self.safety)?;
-        if self.setup.has_reads() {
-            send.retain(|(to, body)| !after.is_superseded(to, body));
-        }
-        let sign = |(to, body): &(String, Body)| {
-            (to.clone(), Message { from: id.into(), body: body.clone() }.into())
-        };
+        let output = self.ask(server, number, &before, &event)?;
+        let judgement = self.referee.judge(server, &event, output);
         let record = self.steps.last_mut().expect("it has just been added");
-        (record.sent, record.servers) = (send.iter().map(sign).collect(), vec![after.clone()]);
+        (record.sent, record.servers) =
+            (judgement.sent, vec![self.referee.servers[server].clone()]);
         self.route(server, number)?;
-
-        let Safety { size, keep, .. } = self.safety;
-        let transition =
-            Transition { before: &before, event: &event, after: &after, sent: &send, size, keep };
-        self.judge(&transition).map_err(|breach| transition.refine(breach))?;
-        self.servers[server] = after;
-        Ok(())
+        judgement.breaches.into_iter().next().map_or(Ok(()), Err)
     }
 
     fn ask(
@@ -209,10 +212,9 @@ impl World<'_> {
         let (id, now) = (before.id, before.now);
         match event {
             Event::Start | Event::Restart => {
-                self.safety.started(id);
-                let peers = FIVE[..self.servers.len()].iter().copied().filter(|peer| *peer != id);
+                let peers = FIVE[..self.servers().len()].iter().copied().filter(|peer| *peer != id);
                 let seed = (self.setup.seed << 24) + (number * 8 + server) as u64;
-                let (seed, keep) = (fastrand::Rng::with_seed(seed).u32(..), self.safety.keep);
+                let (seed, keep) = (fastrand::Rng::with_seed(seed).u32(..), self.setup.keep());
                 let log = before.saved.log[before.saved.compacted()..].to_vec();
                 let saved = &Saved { log, ..Saved::clone(&before.saved) };
                 self.cores.ask(
@@ -221,16 +223,13 @@ impl World<'_> {
                 )
             }
             Event::Tick(_) => self.cores.ask(server, &Input::Tick { now }),
-            Event::Message(message, _) => {
-                self.safety.arrived(&message.from, id, message);
-                self.cores.ask(server, &Input::Message { now, message })
-            }
+            Event::Message(message, _) => self.cores.ask(server, &Input::Message { now, message }),
         }
     }
 
     /// Hands the messages of the last step to the network and to the clients.
     fn route(&mut self, server: usize, number: usize) -> Verdict {
-        let (ids, step) = (&FIVE[..self.servers.len()], self.steps.len() - 1);
+        let (ids, step) = (&FIVE[..self.servers().len()], self.steps.len() - 1);
         for (place, (to, message)) in self.steps[step].sent.iter().enumerate() {
             let is_reader = to == "viewer" || READERS.contains(&to.as_str());
             match (
@@ -260,28 +259,5 @@ impl World<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Checks causes before their effects: Raft's rules, then the commit, and then what clients get.
-    fn judge(&mut self, transition: &Transition) -> Verdict {
-        let Server { id, saved, commit, .. } = transition.after;
-        let sent = &self.steps[self.steps.len() - 1].sent;
-        let observe = |safety: &mut Safety, is_for_peers: bool| {
-            let mut messages = sent.iter().enumerate();
-            messages.try_for_each(|(place, (to, message))| {
-                if message.body.term().is_some() != is_for_peers {
-                    return Ok(());
-                }
-                safety.sent(id, to, message).map_err(|breach| breach.by(place))
-            })
-        };
-        let reads = self.safety.waiting_reads(id);
-        transition.check_raft()?;
-        observe(&mut self.safety, true)?;
-        self.safety.commits(id, saved.term, *commit)?;
-        transition.check_compaction()?;
-        transition.check_chat(&self.safety.history, &reads)?;
-        observe(&mut self.safety, false)?;
-        transition.check_reads(&self.safety)
     }
 }

@@ -1,7 +1,8 @@
 //! Plays the playground's Raft stories on the student's cores, and writes them as the lecture view.
 //!
-//! It judges nothing. But the captions describe the small Raft, so it says where a run differs from them.
+//! It gives no grade. It says where a run differs from the captions, and names the first rule that it breaks.
 
+mod claims;
 #[path = "../../../../playground/src/lecture.rs"]
 mod lecture;
 mod server;
@@ -10,14 +11,15 @@ mod server;
 mod world;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
+use claims::Picture;
 use serde_json::{Value, json};
 use server::{Server, Shared};
 use world::World;
+use world::monitor::{Monitor, Violation};
 
 use super::simulation::cores::Cores;
 use crate::harness::Outcome;
@@ -37,15 +39,17 @@ pub(crate) fn write(program: &[String], runs: &Path) -> Outcome<bool> {
         let mut recording = Recording::new(cores);
         let mut parts = story["text"].as_str().unwrap_or_default().trim().split("\n\n");
         match parts.try_for_each(|part| recording.play(part)) {
+            Ok(()) if !recording.differing.is_empty() => {
+                println!("{name}: differs from the captions of steps {:?}", recording.differing);
+            }
+            Ok(()) if recording.violation.is_some() => println!("{name}: breaks a rule"),
+            Ok(()) => println!("{name}: as the captions say"),
             Err(error) => {
                 println!("{name}: ends after {} steps. {error}", recording.parts.len());
                 is_whole = false;
             }
-            Ok(()) if recording.differing.is_empty() => println!("{name}: as the captions say"),
-            Ok(()) => {
-                println!("{name}: differs from the captions of steps {:?}", recording.differing);
-            }
         }
+        recording.violation.iter().for_each(|sentence| println!("  {sentence}"));
         if recording.parts.is_empty() && stories.is_empty() {
             return Ok(false);
         }
@@ -67,76 +71,66 @@ struct Recording {
     /// The parts that were played, and a report for the start and for each of their lines.
     parts: Vec<String>,
     reports: Vec<Value>,
-    /// The latest state of each server.
-    states: BTreeMap<String, Value>,
+    picture: Picture,
     /// The numbers of the parts with a claim that does not hold.
     differing: Vec<usize>,
+    /// Names the first broken rule, and its part.
+    violation: Option<String>,
 }
 
 fn new_world(shared: &Rc<RefCell<Shared>>) -> World {
-    let servers =
-        (0..world::raft::NODES).map(|id| Box::new(Server::new(id, Rc::clone(shared))) as _);
-    World::new(servers.collect(), fastrand::Rng::with_seed(1))
+    let monitor = Monitor::shared(world::raft::NODES);
+    let server = |id| Box::new(Server::new(id, Rc::clone(shared), Rc::clone(&monitor))) as _;
+    let servers = (0..world::raft::NODES).map(server).collect();
+    World::new(servers, fastrand::Rng::with_seed(1), monitor)
 }
 
 impl Recording {
     fn new(cores: Cores) -> Recording {
         let shared = Rc::new(RefCell::new(Shared { cores, failure: None }));
-        let (world, (parts, reports, states, differing)) = (new_world(&shared), Default::default());
-        let mut recording = Recording { shared, world, parts, reports, states, differing };
+        let (world, (parts, reports, picture, differing)) =
+            (new_world(&shared), Default::default());
+        let mut recording =
+            Recording { shared, world, parts, reports, picture, differing, violation: None };
         let report = recording.world.report();
         recording.note(report);
         recording
     }
 
     fn note(&mut self, report: Value) {
-        for step in report["steps"].as_array().into_iter().flatten() {
-            self.states.extend(step["states"].as_object().cloned().unwrap_or_default());
-        }
+        self.picture.follow(&report);
         self.reports.push(report);
     }
 
     fn play(&mut self, part: &str) -> Outcome {
+        self.picture.begin_caption();
         for line in part.lines() {
-            let report = match line.split_once(' ') {
+            let report = match line.split(' ').collect::<Vec<_>>()[..] {
                 // The seed of a story chooses the timeouts of the small Raft only.
-                Some(("start", _)) => {
+                ["start", ..] => {
                     self.world = new_world(&self.shared);
-                    self.world.report()
+                    Ok(self.world.report())
                 }
-                Some(("step", node)) => self.world.obey(&format!("timeout {node}"))?,
-                _ => self.world.obey(line)?,
+                ["step", node] | ["wait", _, node] => self.world.obey(&format!("timeout {node}")),
+                _ => self.world.obey(line),
             };
             self.shared.borrow_mut().failure.take().map_or(Ok(()), Err)?;
-            self.note(report);
+            self.note(report?);
+        }
+        self.parts.push(part.into());
+        if let Some(Violation { property, rule, text }) = self.world.violation() {
+            let step = self.parts.len();
+            self.violation.get_or_insert(format!(
+                "Step {step} breaks {rule} of PROTOCOL.md ({property}). {text}"
+            ));
         }
         let mut claims = part.lines().filter_map(|line| line.strip_prefix("= "));
-        let mut part = part.to_string();
-        if let Some(claim) = claims.find(|claim| contradicts(&self.states, claim)) {
-            self.differing.push(self.parts.len() + 1);
-            part = part.replacen("# ", &format!("# (Yours differs from “{claim}”.) "), 1);
+        if let Some(difference) = claims.find_map(|claim| self.picture.contradiction(claim))
+            && let Some(report) = self.reports.last_mut()
+        {
+            self.differing.push(self.parts.len());
+            report["difference"] = difference.into();
         }
-        self.parts.push(part);
         Ok(())
     }
-}
-
-/// Whether the states contradict a story's claim. They say nothing of timers, messages and counts.
-fn contradicts(states: &BTreeMap<String, Value>, claim: &str) -> bool {
-    let Some((part, text)) = claim.split_once(": ") else { return false };
-    let Some(state) = states.get(part.trim_end_matches(" log")) else { return false };
-    let number = |field: &str| state[field].as_u64().unwrap_or(0);
-    let shown = if part.ends_with(" log") {
-        let entries = (number("skipped") + 1..).zip(state["log"].as_array().into_iter().flatten());
-        let entries = entries.map(|(index, entry)| {
-            let prefix = if index <= number("commit") { "" } else { "un" };
-            format!("{index} {} {prefix}committed", entry["text"].as_str().unwrap_or_default())
-        });
-        format!("{} snap committed {}", number("snapshot"), entries.collect::<Vec<_>>().join(" "))
-    } else {
-        format!("{} term {} {}", state["role"], number("term"), state["notes"])
-    };
-    let is_unknown = ["timer", "votes", "match index"].iter().any(|word| text.contains(word));
-    let wanted = text.trim_start_matches("no ").trim_start_matches("★ ");
-    !is_unknown && shown.contains(wanted) == text.starts_with("no ")
 }

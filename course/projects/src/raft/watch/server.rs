@@ -5,17 +5,19 @@
 
 use std::any::Any;
 use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use serde_json::{Value, json};
 
+use super::world::monitor::SharedMonitor;
 use super::world::node::{Effect, Node, name, open};
 use super::world::raft::{NODES, READ_WAITS, is_heartbeat, packet, read_note, with_entries};
+use crate::checks::lines::{Input, Output, Saved};
+use crate::checks::{Event, FIVE};
 use crate::harness::Outcome;
 use crate::raft::message::{Body, Message};
 use crate::raft::simulation::cores::Cores;
-use crate::raft::simulation::lines::{Input, Output, Saved};
-use crate::raft::steps::FIVE;
 
 /// A core gets one tick in this time, as the small Raft sends one heartbeat.
 const BEAT_MILLIS: u64 = 100;
@@ -32,6 +34,7 @@ pub(super) struct Shared {
 pub(super) struct Server {
     id: usize,
     shared: Rc<RefCell<Shared>>,
+    monitor: SharedMonitor,
     keep: Option<usize>,
     saved: Saved,
     /// How many texts its client has written.
@@ -46,6 +49,9 @@ struct Volatile {
     has_leader: bool,
     commit: usize,
     read: Option<String>,
+    /// In its present term: the peers whose votes have arrived, and the highest index that each has acknowledged.
+    voters: BTreeSet<String>,
+    matched: BTreeMap<String, usize>,
     /// The core's own time, and its value when the election timer last had to restart.
     clock: u64,
     timer_restarted: u64,
@@ -54,9 +60,9 @@ struct Volatile {
 }
 
 impl Server {
-    pub(super) fn new(id: usize, shared: Rc<RefCell<Shared>>) -> Server {
+    pub(super) fn new(id: usize, shared: Rc<RefCell<Shared>>, monitor: SharedMonitor) -> Server {
         let (keep, saved, posts, volatile) = Default::default();
-        let mut server = Server { id, shared, keep, saved, posts, volatile };
+        let mut server = Server { id, shared, monitor, keep, saved, posts, volatile };
         server.restart(0);
         server
     }
@@ -71,26 +77,30 @@ impl Server {
 
     fn handle(&mut self, from: &str, body: Body) -> Effect {
         let is_routine = is_heartbeat(&body);
-        let message = &Message { from: from.into(), body };
-        let output = self.ask(&Input::Message { now: self.volatile.clock, message });
-        self.absorb(output, is_routine)
+        let message = Message { from: from.into(), body };
+        let output = self.ask(&Input::Message { now: self.volatile.clock, message: &message });
+        self.absorb(&Event::Message(message.into(), None), output, is_routine)
     }
 
     fn advance(&mut self, millis: u64, is_routine: bool) -> Effect {
         self.volatile.clock += millis;
         let output = self.ask(&Input::Tick { now: self.volatile.clock });
-        self.absorb(output, is_routine)
+        self.absorb(&Event::Tick(millis), output, is_routine)
     }
 
     /// Takes over what an answer reveals, and returns its messages to peers.
-    fn absorb(&mut self, Output { send, save, commit }: Output, is_routine: bool) -> Effect {
+    fn absorb(&mut self, event: &Event, output: Output, is_routine: bool) -> Effect {
+        self.monitor.borrow_mut().raft_answers(self.id, event, output.clone());
+        let Output { send, save, commit } = output;
         let (volatile, mut sent) = (&mut self.volatile, Vec::new());
         if save.as_ref().is_some_and(|save| save.term > self.saved.term) {
             if volatile.role == "leader" {
                 volatile.timer_restarted = volatile.clock;
             }
             (volatile.role, volatile.has_leader) = ("follower", false);
+            (volatile.voters, volatile.matched) = Default::default();
         }
+        self.saved = save.unwrap_or_else(|| std::mem::take(&mut self.saved));
         volatile.commit = commit;
         for (to, mut body) in send {
             match &mut body {
@@ -108,10 +118,9 @@ impl Server {
                 _ => {}
             }
             if FIVE.contains(&to.as_str()) && body.term().is_some() {
-                sent.push(packet(&to, body, is_routine));
+                sent.push(packet(&to, body, is_routine, event, self.saved.voted_for.as_deref()));
             }
         }
-        self.saved = save.unwrap_or_else(|| std::mem::take(&mut self.saved));
         Effect { source: "", sent }
     }
 }
@@ -132,6 +141,15 @@ impl Node for Server {
         let body: Body = open(body);
         let is_from_leader = body.term() >= Some(self.saved.term)
             && matches!(body, Body::AppendEntries(_) | Body::InstallSnapshot { .. });
+        match body {
+            _ if body.term() != Some(self.saved.term) => {}
+            Body::Vote { granted: true, .. } => drop(self.volatile.voters.insert(name(from))),
+            Body::Appended { success: true, index, .. } => {
+                let matched = self.volatile.matched.entry(name(from)).or_default();
+                *matched = index.max(*matched);
+            }
+            _ => {}
+        }
         let effect = self.handle(&name(from), body);
         if is_from_leader {
             let volatile = &mut self.volatile;
@@ -155,6 +173,7 @@ impl Node for Server {
     /// A core learns the option only when it starts.
     fn keep(&mut self, count: usize) -> Outcome {
         self.keep = Some(count);
+        self.monitor.borrow_mut().referee.safety.keep = self.keep;
         self.restart(0);
         Ok(())
     }
@@ -173,16 +192,17 @@ impl Node for Server {
         let peers = FIVE[..NODES].iter().copied().filter(|peer| *peer != id).collect();
         let output =
             self.ask(&Input::Start { now: 0, id, peers, seed: self.id as u32, saved, keep });
-        self.absorb(output, true);
+        self.absorb(&Event::Restart, output, true);
     }
 
     fn state(&self) -> Value {
-        let Volatile { role, has_leader, commit, read, .. } = &self.volatile;
+        let Volatile { role, has_leader, commit, read, voters, matched, .. } = &self.volatile;
         let vote = self.saved.voted_for.as_ref().filter(|_| *role == "follower" && !has_leader);
-        let notes: Vec<_> =
-            vote.map(|id| format!("voted for {id}")).into_iter().chain(read.clone()).collect();
-        let state =
-            json!({ "role": role, "term": self.saved.term, "commit": commit, "notes": notes });
+        let votes =
+            (*role == "candidate").then(|| format!("{} of {NODES} votes", voters.len() + 1));
+        let notes = [votes, vote.map(|id| format!("voted for {id}")), read.clone()];
+        let notes: Vec<_> = notes.into_iter().flatten().collect();
+        let state = json!({ "role": role, "term": self.saved.term, "commit": commit, "notes": notes, "matched": matched });
         with_entries(state, self.saved.compacted(), self.saved.log.iter())
     }
 }

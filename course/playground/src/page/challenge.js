@@ -1,0 +1,50 @@
+// Writes what stands around the picture: a violation, and a challenge's goal, hints and result.
+
+import { byId, element } from "../../../projects/src/replay/replay.js";
+import { listingOf } from "./threads.js";
+
+/** @typedef {import("./run.js").Story} Story @typedef {import("./run.js").Run} Run @typedef {import("./run.js").Frame} Frame */
+
+const HOW_TO_PLAY = "Click a server, a link or a message to act. Time passes only with Next event and Wait 1 s. ◀ takes a move back.";
+
+/** A violation or a difference takes the place of the legend. @param {Story} story @param {Run} run @param {Frame} frame */
+export function showFinding({ goal, recording }, { hasRule }, { violation, difference, solved }) {
+  const [finding, isEarly] = [byId("finding"), goal && !hasRule && !solved];
+  finding.replaceChildren();
+  if (violation) {
+    const heading = `${isEarly ? "Not the goal yet, but broken" : "Broken"}: ${violation.property} (${violation.rule}). `;
+    finding.append(element("b", heading), violation.text, recording ? " So the captions may no longer hold.\n" : "");
+  }
+  if (difference) finding.append(element("b", "Differs: "), difference);
+  finding.dataset.sort = violation && !isEarly ? "violation" : "warning";
+  finding.hidden = !violation && !difference;
+  byId("legend").hidden = !finding.hidden;
+}
+
+/** The heading, the text and the sort of the advice. @param {Story} challenge @param {Run} run @param {number} position @param {number} hint From 1, or 0. */
+function adviceOf({ hints = [], reason = "" }, { frames, hasRule }, position, hint) {
+  const { violation, solved } = frames[position];
+  if (solved) return ["Solved! ", "Would the same moves do harm with the rule in place?", "success"];
+  if (!hasRule) return hint ? [`Hint ${hint} of ${hints.length}: `, hints[hint - 1], "hint"] : ["", HOW_TO_PLAY, ""];
+  if (position + 1 < frames.length) return ["", "The same moves again, now with the rule in place.", ""];
+  return violation ? ["These moves do harm even with the rule. ", reason, "hint"] : ["No harm this time. ", reason, "success"];
+}
+
+/** @param {Story} story @param {Run} run @param {number} position @param {number} hint */
+export function showChallenge(story, run, position, hint) {
+  const { goal, removed = "", hints = [], code } = story;
+  document.body.dataset.mode = goal ? (run.hasRule ? "repeat" : "challenge") : "story";
+  byId("challenges").textContent = goal ? "Next challenge" : "Challenges";
+  byId("return").textContent = goal ? "Start again" : "Back to the story";
+  const isExplained = Boolean(run.hasRule) && position + 1 === run.frames.length;
+  byId("guard").hidden = !(code && isExplained);
+  if (!goal) return;
+  byId("removed").replaceChildren(element("b", run.hasRule ? "The rule is back. " : "A rule is removed. "), element(run.hasRule ? "s" : "span", removed));
+  byId("goal").replaceChildren(element("b", "Goal: "), goal);
+  const [heading, text, sort] = adviceOf(story, run, position, hint);
+  byId("advice-text").replaceChildren(element("b", heading), text);
+  byId("advice").dataset.sort = sort;
+  byId("repeat").hidden = !run.frames[position].solved;
+  byId("hint").textContent = hint && hint < hints.length ? "Next hint" : "Hint";
+  if (code) byId("guard").replaceChildren(element("figcaption", `The rule in ${code.file}:${code.marked}`), listingOf(code));
+}

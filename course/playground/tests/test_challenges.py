@@ -1,0 +1,105 @@
+"""Chromium solves each challenge with real clicks, and repeats the moves with the rule in place."""
+
+from pathlib import Path
+
+from viewer import END, LEFT, Viewer
+
+ROOT = Path(__file__).parents[3]
+CHALLENGES = {file.stem: file.read_text(encoding="utf-8").strip().split("\n\n") for file in (ROOT / "course/playground/challenges").iterdir()}
+PROPERTIES = {
+    "hold-back": "Causal Order",
+    "short-timeout": "One Leader",
+    "no-majority": "Total Order",
+    "unsaved-vote": "Election Safety (rule 1.6)",
+    "any-log": "Leader Completeness (rule 2.1)",
+    "no-consistency-check": "State Machine Safety (rule 2.8)",
+    "old-terms": "State Machine Safety (rule 2.8)",
+    "unconfirmed-read": "a read shows the latest chat (rule 6.7)",
+}
+
+
+def fields(name, field):
+    return [line.split(": ", 1)[1] for line in CHALLENGES[name][0].splitlines() if line.startswith(f"{field}: ")]
+
+
+def solution(name):
+    return [part.splitlines()[1] for part in CHALLENGES[name][2:]]
+
+
+class Challenges(Viewer):
+    def move(self, command, pointer):
+        match command.split():
+            case ["wait", "1000"]:
+                self.point("#second", pointer)
+            case ["cut", one, other] if self.page.shows(f"[data-part='{one}>{other}']:not(.lost)"):
+                self.pick(f"{one}>{other}", "cut", pointer)
+            case ["cut", one, other]:
+                self.point(f"[data-part={one}-{other}] .target", pointer)
+            case [verb, sender, recipient, "#1"]:
+                self.pick(f"{sender}>{recipient}", verb, pointer)
+            case [verb, node, *_]:
+                self.pick(node, verb, pointer)
+
+    def solve(self, name, pointer="mouse"):
+        page = self.page
+        self.assertEqual(page.texts("#goal"), [f"Goal: {fields(name, 'goal')[0]}"])
+        for command in solution(name):
+            self.assertFalse(page.shows("#repeat"), command)
+            self.move(command, pointer)
+        page.wait_for("#advice", "Solved")
+        page.wait_for("#finding", f"Broken: {PROPERTIES[name]}")
+        page.screenshot(f"challenge-{name}")
+        self.point("#repeat", pointer)
+        look = self.press(END)
+        page.wait_for("#advice", "No harm")
+        self.assertEqual([page.texts("#count"), page.shows("#finding"), look["clipped"]], [[f"move {len(solution(name))}"], False, []])
+        file, _, _, anchor = fields(name, "code")[0].split(" ", 3)
+        page.wait_for("#guard mark", anchor)
+        page.wait_for("#guard figcaption", file)
+
+    def test_clicks_solve_each_challenge_and_the_same_moves_do_no_harm_with_the_rule(self):
+        self.assertCountEqual(PROPERTIES, CHALLENGES)
+        for name in PROPERTIES:
+            with self.subTest(name):
+                self.open(f"challenge={name}")
+                self.solve(name)
+
+    def test_taps_solve_a_challenge_on_a_phone(self):
+        page = self.open("", is_phone=True)
+        self.point("#challenges", "touch")
+        self.solve("hold-back", "touch")
+        self.assertLessEqual(page.js("return document.documentElement.scrollWidth"), 390)
+
+    def test_hints_come_one_at_a_time_and_the_solution_plays_by_itself(self):
+        page = self.open("challenge=short-timeout")
+        for number, hint in enumerate(fields("short-timeout", "hint"), 1):
+            self.assertNotIn(hint, page.texts("#lecture")[0])
+            page.click("#hint")
+            self.assertEqual(page.texts("#advice-text"), [f"Hint {number} of 3: {hint}"])
+        self.pick("n3", "kill")
+        page.wait_for("#problem", "all servers run")
+        page.js("const real = setTimeout; window.setTimeout = (work) => real(work)")
+        page.click("#solution")
+        page.wait_for("#advice", "Solved")
+        self.press(LEFT)
+        self.assertFalse(page.shows("#repeat"))
+
+    def test_a_solved_run_and_its_repeat_can_be_handed_in(self):
+        page = self.open("challenge=any-log")
+        page.click("#solution")
+        solved = self.press(END)
+        page.click("#repeat")
+        for look, advice in ((self.press(END), "No harm"), (solved, "Solved")):
+            self.open(look["address"][1:])
+            page.wait_for("#advice", advice)
+            self.assertEqual(self.look()["picture"], look["picture"])
+
+    def test_a_move_that_the_rule_makes_impossible_is_named(self):
+        page = self.open("challenge=no-majority")
+        # The Bully lets n1 forward the text. In Raft only a leader takes one.
+        self.pick("n1", "say")
+        for command in solution("no-majority"):
+            self.move(command, "mouse")
+        page.click("#repeat")
+        self.press(END, *[LEFT] * len(solution("no-majority")))
+        page.wait_for("#caption", "not possible now. Only a leader")
