@@ -33,8 +33,15 @@ pub(super) const LESSONS: &[(&str, Option<&str>)] = &[
 pub(super) const PICTURES: &[&str] =
     &["textbook/class-diagram.svg", "docs/learn/gossip.svg", "docs/learn/replay.png"];
 
-/// A link to a story's script in this folder becomes a link that plays the story.
-const STORIES: &str = "../../course/playground/stories/";
+/// A link to the script of a story or a challenge becomes a link that plays it.
+fn address_of(target: &str) -> Option<String> {
+    let script = target.strip_prefix("../../course/playground/")?.strip_suffix(".txt")?;
+    match script.split_once('/')? {
+        ("stories", name) => Some(format!("story={name}")),
+        ("challenges", name) => Some(format!("challenge={name}")),
+        _ => None,
+    }
+}
 
 /// `page` up to the heading `end`, or `None` if that is missing.
 pub(super) fn shorten(page: &str, end: Option<&str>) -> Option<String> {
@@ -50,9 +57,8 @@ pub(super) fn relink(page: &str, has: impl Fn(&Path) -> bool) -> String {
     let mut result = parts.next().unwrap_or_default().to_string();
     for part in parts {
         let (target, rest) = part.split_once(')').unwrap_or_default();
-        if let Some(story) = target.strip_prefix(STORIES).and_then(|file| file.strip_suffix(".txt"))
-        {
-            result = format!("{result}](../../playground.html#story={story}){rest}");
+        if let Some(address) = address_of(target) {
+            result = format!("{result}](../../playground.html#{address}){rest}");
             continue;
         }
         let file = target.split('#').next().unwrap_or_default();
@@ -87,6 +93,20 @@ mod tests {
     fn a_link_to_a_script_plays_its_story() {
         let page = "Play [a](../../course/playground/stories/raft-election.txt).";
         assert_eq!(relink(page, |_| false), "Play [a](../../playground.html#story=raft-election).");
+        let page = "[a](../../course/playground/challenges/any-log.txt)";
+        assert_eq!(relink(page, |_| false), "[a](../../playground.html#challenge=any-log)");
+    }
+
+    #[test]
+    fn a_lesson_links_to_each_challenge() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let files = crate::handout::files(&root, &[]).unwrap();
+        let lessons = LESSONS.iter().filter(|(name, _)| *name != "playground.md");
+        let text: String = lessons.map(|(name, _)| files[&resolve(name)].as_str()).collect();
+        for file in root.join("course/playground/challenges").read_dir().unwrap() {
+            let name = file.unwrap().file_name().display().to_string().replace(".txt", "");
+            assert!(text.contains(&format!("#challenge={name})")), "{name}");
+        }
     }
 
     #[test]
