@@ -94,6 +94,29 @@ mod tests {
     }
 
     #[test]
+    fn a_missed_chance_is_named_and_no_move_of_a_solution_is_late() {
+        for mut challenge in all(false).unwrap() {
+            let (name, solution) = (challenge["name"].clone(), challenge["solution"].clone());
+            let mut is_late = |moves: &str| {
+                challenge["solution"] = moves.into();
+                play(&challenge, "without", &["text", "solution"]).0["late"] == true
+            };
+            let solution = solution.as_str().unwrap();
+            assert!(
+                solution.match_indices('\n').all(|(end, _)| !is_late(&solution[..end])),
+                "{name}"
+            );
+            let miss = match name.as_str().unwrap() {
+                "unsaved-vote" => "wait 1000",
+                "no-consistency-check" => "restart n1\nwait 1000",
+                "old-terms" => "timeout n1\nwait 1000",
+                _ => continue,
+            };
+            assert!(is_late(miss), "{name}");
+        }
+    }
+
+    #[test]
     fn waiting_solves_no_challenge() {
         for mut challenge in all(false).unwrap() {
             challenge["solution"] = "wait 10000".into();

@@ -69,14 +69,22 @@ impl Playground {
 
     fn obey(&mut self, line: &str, words: &[&str]) -> Result<Value> {
         let world = self.world.as_mut().ok_or("Begin with `start PROGRAM SEED`.")?;
-        if let Some((rule, verb)) = self.challenge.zip(words.first()) {
-            rule.allows(verb)?;
+        let forbidden = self.challenge.map_or(&[][..], Removed::forbidden);
+        if words.first().is_some_and(|verb| forbidden.contains(verb)) {
+            return Err(
+                "In this challenge all servers run, and all links work. Click a heartbeat.".into(),
+            );
         }
         if let ["say", _, ref text @ ..] = words[..]
             && !text.is_empty()
         {
             names::check_text(&text.join(" ")).map_err(|error| format!("Not sent: {error}."))?;
         }
-        world.obey(line)
+        let mut report = world.obey(line)?;
+        if let Some(rule) = self.challenge {
+            report["forbidden"] = json!(forbidden);
+            report["late"] = (report["solved"] == false && rule.is_too_late(&world.states)).into();
+        }
+        Ok(report)
     }
 }

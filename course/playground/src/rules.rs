@@ -2,6 +2,8 @@
 //!
 //! The switches are in the adapters of `programs/`, so the small programs have none. `challenges/` has the texts.
 
+use serde_json::Value;
+
 use crate::Result;
 use crate::checks::safety::reads::LATEST;
 use crate::checks::safety::{ELECTION_SAFETY, LEADER_COMPLETENESS, STATE_MACHINE_SAFETY};
@@ -50,13 +52,26 @@ impl Removed {
         }
     }
 
-    /// Refuses a move that would break the goal's property with the rule in place too.
-    pub(crate) fn allows(self, verb: &str) -> Result<()> {
-        if self == Removed::Timeout && ["kill", "restart", "cut"].contains(&verb) {
-            return Err(
-                "In this challenge all servers run, and all links work. Click a heartbeat.".into(),
-            );
+    /// The moves that would break the goal's property with the rule in place too.
+    pub(crate) fn forbidden(self) -> &'static [&'static str] {
+        if self == Removed::Timeout { &["kill", "restart", "cut"] } else { &[] }
+    }
+
+    /// Whether the nodes, with these states, have lost what the start of the challenge has prepared.
+    pub(crate) fn is_too_late(self, states: &[Value]) -> bool {
+        let [n1, n2, n3] = states else { return false };
+        let has_pizza = |node: &Value| node["log"][1]["text"] == "Pizza";
+        match self {
+            Removed::SavedVote => {
+                let may_win = n3["term"] == 0 || n3["term"] == 1 && n3["role"] == "candidate";
+                !(may_win && n2["term"] == 1 && n2["log"][0].is_null())
+            }
+            Removed::ConsistencyCheck => !has_pizza(n1),
+            Removed::OwnTermCommit => {
+                let is_safe = has_pizza(n3) || has_pizza(n2) && n2["log"][2].is_object();
+                is_safe || !has_pizza(n1)
+            }
+            _ => false,
         }
-        Ok(())
     }
 }

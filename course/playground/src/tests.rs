@@ -200,6 +200,16 @@ fn a_refusal_says_why_and_an_append_names_its_previous_entry() {
     assert_eq!(labels("timeout n2, deliver n2 n4 n2 n5 n2, deliver n2 n4"), "Refused lacks #2 t1");
 }
 
+#[test]
+fn a_follower_sends_a_client_that_writes_to_its_leader() {
+    let mut playground = Playground::default();
+    let [.., written, _, refused] =
+        ["start raft 1", "timeout n1", "wait 390", "say n2 Tea", "kill n1", "say n2 Rice"]
+            .map(|line| playground.run(line));
+    assert_eq!(written.unwrap()["steps"][0]["states"]["n1"]["log"][1]["text"], "Tea");
+    assert_eq!(refused.unwrap_err(), "n2 sends its client to n1, which is down.");
+}
+
 /// Makes random moves among `nodes` nodes, and returns the last report.
 fn random_run(start: &str, nodes: u8, seed: u64) -> Value {
     let moves = "say A hi, say A hi, say B ho, read A, kill A, restart A, restart B, timeout A, cut A B, mend A B, \
@@ -227,6 +237,13 @@ fn with_all_rules_random_runs_of_raft_violate_nothing() {
         assert_eq!(random_run(&start, nodes, seed)["violation"], Value::Null, "{start}");
     }
     println!("{runs} runs without a violation");
+}
+
+#[test]
+fn with_its_queue_random_runs_of_the_causal_multicast_violate_nothing() {
+    for seed in 0..4 {
+        assert_eq!(random_run(&format!("start causal {seed}"), 3, seed)["violation"], Value::Null);
+    }
 }
 
 /// A core that lacks a rule reaches states that its code does not expect, and must not panic in them.

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from viewer import END, LEFT, Viewer
+from viewer import END, LEFT, RIGHT, Viewer
 
 ROOT = Path(__file__).parents[3]
 CHALLENGES = {file.stem: file.read_text(encoding="utf-8").strip().split("\n\n") for file in (ROOT / "course/playground/challenges").iterdir()}
@@ -10,11 +10,11 @@ PROPERTIES = {
     "hold-back": "Causal Order",
     "short-timeout": "One Leader",
     "no-majority": "Total Order",
-    "unsaved-vote": "Election Safety (rule 1.6)",
-    "any-log": "Leader Completeness (rule 2.1)",
-    "no-consistency-check": "State Machine Safety (rule 2.8)",
-    "old-terms": "State Machine Safety (rule 2.8)",
-    "unconfirmed-read": "a read shows the latest chat (rule 6.7)",
+    "unsaved-vote": "Election Safety (rule 1.6 of the Raft project)",
+    "any-log": "Leader Completeness (rule 2.1 of the Raft project)",
+    "no-consistency-check": "State Machine Safety (rule 2.8 of the Raft project)",
+    "old-terms": "State Machine Safety (rule 2.8 of the Raft project)",
+    "unconfirmed-read": "a read shows the latest chat (rule 6.7 of the Raft project)",
 }
 
 
@@ -49,10 +49,13 @@ class Challenges(Viewer):
         page.wait_for("#advice", "Solved")
         page.wait_for("#finding", f"Broken: {PROPERTIES[name]}")
         page.screenshot(f"challenge-{name}")
+        # One press too many changes nothing.
+        self.point("#event", pointer)
+        self.assertEqual(self.press(RIGHT)["problem"], "")
         self.point("#repeat", pointer)
         look = self.press(END)
         page.wait_for("#advice", "No harm")
-        self.assertEqual([page.texts("#count"), page.shows("#finding"), look["clipped"]], [[f"move {len(solution(name))}"], False, []])
+        self.assertEqual([page.texts("#count"), page.shows("#finding"), look["clipped"]], [[f"move {len(solution(name) + fields(name, 'afterwards'))}"], False, []])
         file, _, _, anchor = fields(name, "code")[0].split(" ", 3)
         page.wait_for("#guard mark", anchor)
         page.wait_for("#guard figcaption", file)
@@ -76,7 +79,9 @@ class Challenges(Viewer):
             self.assertNotIn(hint, page.texts("#lecture")[0])
             page.click("#hint")
             self.assertEqual(page.texts("#advice-text"), [f"Hint {number} of 3: {hint}"])
-        self.pick("n3", "kill")
+        self.point("[data-part='n3>n1'] rect")
+        self.assertEqual(page.texts("#menu button"), ["Delay", "Deliver", "Drop"])
+        self.point("[data-part=n1-n2] .target")
         page.wait_for("#problem", "all servers run")
         page.js("const real = setTimeout; window.setTimeout = (work) => real(work)")
         page.click("#solution")
@@ -96,10 +101,19 @@ class Challenges(Viewer):
 
     def test_a_move_that_the_rule_makes_impossible_is_named(self):
         page = self.open("challenge=no-majority")
-        # The Bully lets n1 forward the text. In Raft only a leader takes one.
+        # Here n1 forwards the text. In Raft its client goes to the leader, so there is no such message.
         self.pick("n1", "say")
+        self.pick("n1>n3", "lose")
         for command in solution("no-majority"):
             self.move(command, "mouse")
         page.click("#repeat")
-        self.press(END, *[LEFT] * len(solution("no-majority")))
-        page.wait_for("#caption", "not possible now. Only a leader")
+        self.press(END, *[LEFT] * (len(solution("no-majority")) + 1))
+        page.wait_for("#caption", "not possible now. That message is not on its way")
+
+    def test_a_missed_chance_is_named_only_when_the_picture_shows_it(self):
+        page = self.open("challenge=unsaved-vote", motion="no-preference")
+        page.js("window.now = 0; performance.now = () => now")
+        self.point("#second")
+        self.assertNotIn("Too late", page.texts("#advice")[0])
+        page.js("now = 60000")
+        page.wait_for("#advice", "Too late")

@@ -269,7 +269,9 @@ class Playground(Viewer):
             self.assertNotIn(line, file.read_text(encoding="utf-8"))
         page = self.open("challenge=hold-back", file=file)
         page.click("#solution")
-        self.press(END, RIGHT, END)
+        self.press(END)
+        page.click("#repeat")
+        self.press(END)
         page.wait_for("#advice", "No harm")
         self.assertFalse(page.shows("#guard"))
 
@@ -282,7 +284,9 @@ class Playground(Viewer):
             self.sees("n3 log: 1 no-op", "n3 log: 10 Jam", "n3>n4: ×7")
             self.assertEqual([self.look()["clipped"], page.js(CUT_OFF), page.js(COVERED)], [[], [], []])
             page.js("for (let count = 0; count < 3; count++) document.getElementById('write').click()")
-            self.sees("n1 log: ends at index 3")
+            self.sees("n3 log: 3 Soup committed", "n3 log: 13 Tea2")
+            page.click("#second")
+            self.sees("n3 log: 13 Tea2 committed", "n1 log: ends at index 3")
 
     def test_an_append_shows_its_previous_entry_and_a_refusal_its_reason(self):
         for address, claim in [
@@ -306,6 +310,13 @@ class Playground(Viewer):
         for address, problem in [(own["address"][:-4], "damaged"), ("run=", "damaged"), ("run=" + "A" * 8001, "too long")]:
             page.js("document.getElementById('problem').textContent = ''; location.hash = arguments[0]", address)
             page.wait_for("#problem", problem)
+        page.click("#details")
+        page.type("#seed", "7" + ENTER)
+        page.js("document.activeElement.blur()")
+        seeded = self.press("d", RIGHT)
+        self.open(seeded["address"][1:])
+        self.assertEqual(self.look(), seeded)
+        self.assertEqual(self.press(RIGHT)["caption"], caption_of(parts_of("raft-replication")[2]))
         self.open("causal")
         page.js("for (const _ of 'ab') { document.getElementById('text').value = 'x'.repeat(4000); document.getElementById('send').click(); }")
         page.wait_for("#problem", "too long for an address")

@@ -68,7 +68,7 @@ class Replay(unittest.TestCase):
         page = Path(self.folder, "runs/watch.html").as_uri()
         self.page.go(f"{page}#story=raft-replication&step=5")
         self.page.wait_for("#finding", "For the log of n1, the caption expects “2 Pizza uncommitted”")
-        self.page.wait_for("#finding", "Broken: a commit needs a majority (rule 2.7)")
+        self.page.wait_for("#finding", "Broken: a commit needs a majority (rule 2.7 of")
         self.page.screenshot("watch-differs")
         self.assertEqual(self.watch(variants("raft")["right-complete"]).count("as the captions say"), 7)
         self.page.go(f"{page}?again#story=raft-snapshot&step=10")

@@ -12,8 +12,10 @@ export function showFinding({ goal, recording }, { hasRule }, { violation, diffe
   const [finding, isEarly] = [byId("finding"), goal && !hasRule && !solved];
   finding.replaceChildren();
   if (violation) {
-    const heading = `${isEarly ? "Not the goal yet, but broken" : "Broken"}: ${violation.property} (${violation.rule}). `;
-    finding.append(element("b", heading), violation.text, recording ? " So the captions may no longer hold.\n" : "");
+    const { property, text } = violation;
+    const rule = violation.rule.replace(/^rule .*/, "$& of the Raft project");
+    if (isEarly) finding.append(element("b", "The flaw shows, but this is not the goal. "), `${text} That breaks ${rule}: ${property}.`);
+    else finding.append(element("b", `Broken: ${property} (${rule}). `), text, recording ? " So the captions may no longer hold.\n" : "");
   }
   if (difference) finding.append(element("b", "Differs: "), difference);
   finding.dataset.sort = violation && !isEarly ? "violation" : "warning";
@@ -23,9 +25,10 @@ export function showFinding({ goal, recording }, { hasRule }, { violation, diffe
 
 /** The heading, the text and the sort of the advice. @param {Story} challenge @param {Run} run @param {number} position @param {number} hint From 1, or 0. */
 function adviceOf({ hints = [], reason = "" }, { frames, hasRule }, position, hint) {
-  const { violation, solved } = frames[position];
-  if (solved) return ["Solved! ", "Would the same moves do harm with the rule in place?", "success"];
-  if (!hasRule) return hint ? [`Hint ${hint} of ${hints.length}: `, hints[hint - 1], "hint"] : ["", HOW_TO_PLAY, ""];
+  const { violation, solved, late } = frames[position];
+  if (solved) return ["Solved! ", "The page’s address now holds your run. Would the same moves do harm with the rule in place?", "success"];
+  if (late && !hasRule && !hint) return ["Too late. ", "The chance that the start had prepared has passed. Press ◀ or Start again.", "hint"];
+  if (!hasRule) return hint ? [`${late ? "Too late: press ◀ or Start again. " : ""}Hint ${hint} of ${hints.length}: `, hints[hint - 1], "hint"] : ["", HOW_TO_PLAY, ""];
   if (position + 1 < frames.length) return ["", "The same moves again, now with the rule in place.", ""];
   return violation ? ["These moves do harm even with the rule. ", reason, "hint"] : ["No harm this time. ", reason, "success"];
 }
@@ -39,12 +42,12 @@ export function showChallenge(story, run, position, hint) {
   const isExplained = Boolean(run.hasRule) && position + 1 === run.frames.length;
   byId("guard").hidden = !(code && isExplained);
   if (!goal) return;
-  byId("removed").replaceChildren(element("b", run.hasRule ? "The rule is back. " : "A rule is removed. "), element(run.hasRule ? "s" : "span", removed));
+  byId("removed").replaceChildren(element("b", run.hasRule ? "Repaired: " : "The flaw: "), element(run.hasRule ? "s" : "span", removed));
   byId("goal").replaceChildren(element("b", "Goal: "), goal);
   const [heading, text, sort] = adviceOf(story, run, position, hint);
   byId("advice-text").replaceChildren(element("b", heading), text);
   byId("advice").dataset.sort = sort;
   byId("repeat").hidden = !run.frames[position].solved;
-  byId("hint").textContent = hint && hint < hints.length ? "Next hint" : "Hint";
+  byId("hint").textContent = hint ? (hint < hints.length ? "Next hint" : "First hint") : "Hint";
   if (code) byId("guard").replaceChildren(element("figcaption", `The rule in ${code.file}:${code.marked}`), listingOf(code));
 }

@@ -25,7 +25,7 @@ const LEGENDS = {
   election: "Thick links form the ring.",
   "total-order": `♥ is a heartbeat. ${TIMER_LEGEND}`,
   gossip: "Thick links are eager, and dotted links are lazy.",
-  raft: `${TIMER_LEGEND} Filled entries are committed. ✓: acknowledged. #2 t1: index 2, term 1.`,
+  raft: `${TIMER_LEGEND} Filled: committed. ✓: the leader knows of this copy. #2 t1: index 2, term 1.`,
 };
 
 /** @type {{module?: string, programs: {name: string, sources: Record<string, string>}[], stories: Story[], challenges?: Story[]}} */
@@ -89,7 +89,15 @@ function openRun(packed) {
   inputById("seed").value = seed;
   openStory(name, step);
   if (story.recording) throw new Error("This address is damaged: a recording has no moves.");
-  run = rule && story.goal ? runner.repeat(story, told.seed, commands) : runner.branch(told, position, commands.map((command) => moveOf(command)));
+  if (rule && story.goal) run = runner.repeat(story, told.seed, commands);
+  else if (!commands.length) return;
+  else {
+    try {
+      run = runner.branch(told, position, commands.map((command) => moveOf(command)));
+    } catch (error) {
+      throw new Error(`This address has a move that is not possible on this page. ${/** @type {Error} */ (error).message}`);
+    }
+  }
   goTo(run.frames.length - 1);
 }
 
@@ -117,6 +125,7 @@ function showAddress(step) {
 /** Continues the run from the shown frame with the user's command. @param {string} command */
 function act(command) {
   byId("menu").hidePopover();
+  if (run.frames[position].solved) return false;
   return attempt(() => {
     if (story.recording) throw new Error("This story is a recording. Choose another one to act yourself.");
     run = runner.branch(run, position, [moveOf(command)]);
@@ -128,14 +137,18 @@ function act(command) {
 /** The steps of a frame that are no routine. @param {number} index */
 const eventsOf = (index) => run.steps.slice(run.frames[index - 1].end, run.frames[index].end).filter((step) => !step.routine);
 
-/** Says what the user's move in the shown frame has caused. Of the many events of a wait, a refusal tells the most. @param {Film} film */
+/** Says what the user's move in the shown frame has caused. Of the many events of a wait, the last refusal tells the most. @param {Film} film */
 function describeMove(film) {
   const { commands, time } = run.frames[position];
-  const [events, seconds, isWait] = [eventsOf(position), (time - run.frames[position - 1].time) / 1000, commands[0].startsWith("wait ")];
-  if (!events.length) return `Only routine happens for ${seconds} s. Write a text, or break something.`;
-  const step = events.findLast(({ from, sort, lost }) => !isWait || (from && sort === "error" && !lost));
-  const event = step?.from ? `${step.from} → ${step.to}${step.lost ? " (lost)" : ""}: ${step.text}` : step?.text;
-  return [isWait && `${seconds} s later`, event].filter(Boolean).join(". Meanwhile ") + newRoles(film);
+  const [events, seconds] = [eventsOf(position), (time - run.frames[position - 1].time) / 1000];
+  if (commands[0].startsWith("wait ")) {
+    const refusal = events.findLast(({ from, text, lost }) => from && !lost && /refused.*: /.test(text) && !text.includes("“"));
+    const before = refusal ? ` Meanwhile ${refusal.from} refused a request of ${refusal.to} (${refusal.text.split(": ").at(-1)}).` : "";
+    return `${seconds} s later${newRoles(film) || "."}${events.length ? before : " Only the timers have changed."}`;
+  }
+  const step = events.at(-1);
+  if (!step) return `Only routine happens for ${seconds} s. Write a text, or break something.`;
+  return (step.from ? `${step.from} → ${step.to}${step.lost ? " (lost)" : ""}: ${step.text}` : step.text) + newRoles(film);
 }
 
 /** Replaces the run by one that continues the challenge's start, and plays it. @param {() => Run} make */
@@ -147,7 +160,7 @@ function playFromStart(make) {
   });
 }
 
-const repeatWithRule = () => playFromStart(() => runner.repeat(story, told.seed, moves()));
+const repeatWithRule = () => playFromStart(() => runner.repeat(story, told.seed, moves().concat(story.afterwards ?? [])));
 const playSolution = () => playFromStart(() => runner.branch(told, 0, partsOf(story.solution ?? "").map(({ caption, commands }) => moveOf(commands[1], caption))));
 
 function showHint() {
@@ -164,7 +177,6 @@ function newRoles({ start, end }) {
 /** After the user has acted, the next frame is whatever happens next. */
 function forward() {
   if (position + 1 < run.frames.length) goTo(position + 1, true);
-  else if (run.frames[position].solved) repeatWithRule();
   else if (hasActed() || story.goal) act("step");
   else pause();
 }
@@ -177,6 +189,12 @@ function goTo(goal, isAnimated = false) {
   if (hasDetails()) showDetails();
 }
 
+/** A story explains its words in its captions, and a challenge has none. */
+function legendEnd() {
+  if (story.goal) return run.program === "raft" ? " no-op: a leader’s empty first entry. next 2: the index that the leader sends this follower next." : "";
+  return story.recording ? "" : " Click a node, link or message.";
+}
+
 /** @param {boolean} isAnimated */
 function showFrame(isAnimated) {
   const { caption, kind, code } = run.frames[position];
@@ -186,11 +204,11 @@ function showFrame(isAnimated) {
   Object.assign(document.body.dataset, { kind, program: run.program });
   const count = hasActed() ? `${step} + ${position + 1 - step}` : `${step} / ${told.frames.length}`;
   byId("count").textContent = story.goal ? `move ${position}` : count;
-  byId("legend").textContent = (story.legend ?? LEGENDS[run.program]) + (story.recording || story.goal ? "" : " Click a node, link or message.");
-  showFinding(story, run, run.frames[position]);
-  showChallenge(story, run, position, hint);
+  byId("legend").textContent = (story.legend ?? LEGENDS[run.program]) + legendEnd();
+  for (const id of ["event", "second", "following"]) inputById(id).disabled = Boolean(run.frames[position].solved);
+  byId("second").hidden = run === told && !story.goal;
   byId("problem").textContent = "";
-  byId("return").hidden = run === told;
+  byId("return").hidden = run === told && !story.goal;
   byId("details").textContent = hasDetails() ? "Lecture view" : "Diagram and code";
   byId("menu").hidePopover();
   inputById("story").value = story.name;
@@ -209,6 +227,10 @@ function showFrame(isAnimated) {
 
 /** @param {Film} film @param {number} millis */
 function project(film, millis) {
+  // The result is named only when the picture shows it.
+  const named = millis ? Math.max(position - 1, 0) : position;
+  showFinding(story, run, run.frames[named]);
+  showChallenge(story, run, named, hint);
   // The table's width decides how much room the network has.
   drawLogs(byId("logs"), film.at(1));
   const network = film.end.inside ? undefined : new Network(byId("network"), run.program, run.nodes, film);
@@ -221,6 +243,7 @@ function project(film, millis) {
     drawLogs(byId("logs"), picture);
     byId("stage").ariaBusy = `${fraction < 1}`;
     if (fraction < 1) animation = requestAnimationFrame(draw);
+    else if (millis) project(film, 0);
     // The class needs time to predict.
     else if (run.frames[position].kind === "question" || (story.goal && position + 1 === run.frames.length)) pause();
     else if (player) playOn(hasActed() && !run.frames[position].caption ? PACE_MILLIS * (story.goal ? 3 : 1) : READING_MILLIS);
@@ -289,7 +312,9 @@ function point(event) {
   // A choice applies to the frame's last picture, so that one is shown.
   const film = new Film(run, position);
   project(film, 0);
-  openMenu(name.replace(">", " → "), node ? nodeChoices(film.end, run.program, node, nextDish()) : messageChoices(film.end, Number(flight)), act, event);
+  const { solved, forbidden = [] } = run.frames[position];
+  const choices = node ? nodeChoices(film.end, run.program, node, nextDish()) : messageChoices(film.end, Number(flight));
+  openMenu(name.replace(">", " → "), choices.filter(([, move]) => !solved && !forbidden.includes(move.split(" ")[0])), act, event);
 }
 
 /** @param {KeyboardEvent} event */

@@ -12,7 +12,8 @@ const lengthOf = (state) => (state.skipped ?? 0) + (state.log?.length ?? 0);
 
 /** @param {State} state @param {number} index From 1. @param {number | undefined} matched The leader's match index for this node. @param {string} termPrefix */
 function entryCell(state, index, matched, termPrefix) {
-  const cell = element("td");
+  const cell = element("td", "", index ? "" : "gap");
+  if (!index) return cell;
   /** @type {{term?: number, text: string} | undefined} */
   const entry = index <= (state.snapshot ?? 0) ? { text: "snap" } : state.log?.[index - 1 - (state.skipped ?? 0)];
   if (!entry) return index <= lengthOf(state) ? element("td", "…") : cell;
@@ -29,10 +30,13 @@ function entryCell(state, index, matched, termPrefix) {
 export function drawLogs(table, { states }) {
   const last = Math.max(...[...states.values()].map(lengthOf), COLUMNS_MIN);
   const count = Math.min(last, COLUMNS_MAX);
-  const indexes = Array.from({ length: count }, (_, column) => last - count + column + 1);
   const [leader] = [...states.values()].filter((state) => state.role === "leader").sort((one, other) => (other.term ?? 0) - (one.term ?? 0));
+  const indexes = Array.from({ length: count }, (_, column) => last - count + column + 1);
+  // The messages are about the entries at the commit index, so those stay in view. The index 0 stands for the gap after them.
+  const commit = Math.max(leader?.commit ?? last, (leader?.skipped ?? 0) + 1);
+  if (commit < indexes[0]) indexes.splice(0, COLUMNS_MAX / 2 + 1, ...Array.from({ length: COLUMNS_MAX / 2 }, (_, column) => commit + column), 0);
   const head = element("tr", "", "indexes");
-  head.append(element("th", "index"), ...indexes.map((index) => element("th", `${index}`)));
+  head.append(element("th", "index"), ...indexes.map((index) => element("th", `${index || "…"}`)));
   table.classList.toggle("dense", count > COLUMNS_WIDE);
   table.style.setProperty("--columns", `${count}`);
   table.replaceChildren(head, ...[...states].map(([node, state]) => {

@@ -37,9 +37,8 @@ export function nodeChoices({ states }, program, node, text) {
 
 /** Opens the menu below a point of the window. @param {string} title @param {Choice[]} choices @param {(command: string) => unknown} act @param {PointerEvent} event */
 export function openMenu(title, choices, act, { clientX, clientY }) {
-  if (!choices.length) return;
   const menu = byId("menu");
-  menu.replaceChildren(element("b", title), ...choices.map(([label, command]) => {
+  menu.replaceChildren(element("b", choices.length ? title : `${title}: no move here`), ...choices.map(([label, command]) => {
     const button = element("button", label);
     button.dataset.verb = command.split(" ")[0];
     button.onclick = () => act(command);

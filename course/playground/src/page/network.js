@@ -14,7 +14,9 @@ const TIMER_RADIUS = RADIUS + 9;
 /** Where a message may rest on its link, best first. */
 const SLOTS = [0.5, 0.42, 0.58, 0.33, 0.67, 0.38, 0.27, 0.73, 0.2, 0.8];
 /** How much of a label may overlap a node or another label, with their margins. Beyond it, each link shows one short label. */
-const OVERLAP_MAX = 0.3;
+const OVERLAP_MAX = 0.2;
+/** How far a short label may step aside from its link. */
+const SIDESTEPS = [0, 30, -30];
 /** Gossip's links would cross on a circle. */
 const PLACES = new Map([["gossip", [[0, 0.5], [0.33, 0], [0.33, 1], [0.66, 0.5], [1, 1]]]]);
 
@@ -41,9 +43,12 @@ function stacksOf(flights, isBrief) {
   return [...stacks.values()].map((stack) => stack.sort((one, other) => Number(one.routine) - Number(other.routine)));
 }
 
+/** @param {string} text @param {number} x @param {number} y */
+const badge = (text, x, y) => shape("g", { class: "count" }, box(x, y, 13 + 11 * text.length, 24), words(text, x, y));
+
 /** The layout of one frame. */
 export class Network {
-  /** The part of its link at which each message rests. @type {Map<number, number>} */
+  /** The part of its link at which each message rests, and its distance from the link. @type {Map<number, {slot: number, aside: number}>} */
   #slots = new Map();
 
   /** @param {Element} svg @param {string} program @param {string[]} nodes @param {import("./film.js").Film} film */
@@ -71,23 +76,34 @@ export class Network {
     return this.places[this.nodes.indexOf(node)];
   }
 
+  /** @param {Flight} flight @param {number} part Of its link. @param {number} aside */
+  #pointOf(flight, part, aside) {
+    const [from, to] = [this.#placeOf(flight.from), this.#placeOf(flight.to)];
+    const [{ x, y }, scale] = [between(from, to, part), aside / Math.hypot(to.x - from.x, to.y - from.y)];
+    return { x: x - (to.y - from.y) * scale, y: y + (to.x - from.x) * scale };
+  }
+
   /** Gives each stack the slot in which it covers the least. Returns the worst overlap, as a part of its label. @param {Flight[]} flights */
   #park(flights) {
     const stacks = stacksOf(flights, this.isBrief);
     let worst = 0;
     const taken = this.places.map((place) => ({ ...place, width: 2 * TIMER_RADIUS, height: 2 * TIMER_RADIUS }));
+    // The nodes at the sides have their words above them.
+    taken.push(...this.places.filter(({ level }) => level > 0 && level <= 0.9).map((place) => ({ ...place, y: place.y - TIMER_RADIUS - 24, width: 70, height: 0 })));
     for (const stack of stacks) {
       const [flight] = stack;
-      // Two messages that meet each stay on their sender's side.
-      const isMet = stacks.some(([{ from, to }]) => from === flight.to && to === flight.from);
-      const options = SLOTS.filter((slot) => !isMet || slot < 0.4).map((slot) => {
-        const area = { ...between(this.#placeOf(flight.from), this.#placeOf(flight.to), slot), ...labelOf(flight, this.isBrief), level: 0 };
+      // Two messages that meet each stay on their sender's side, unless room is short.
+      const isMet = !this.isBrief && stacks.some(([{ from, to }]) => from === flight.to && to === flight.from);
+      const options = SLOTS.filter((slot) => !isMet || slot < 0.4).flatMap((slot) => SIDESTEPS.slice(0, this.isBrief ? 3 : 1).map((aside) => {
+        const area = { ...this.#pointOf(flight, slot, aside), ...labelOf(flight, this.isBrief), level: 0 };
+        // The badge of a stack stands above its label.
+        if (stack.length > 1) Object.assign(area, { y: area.y - 8, height: area.height + 16 });
         const overlaps = taken.map((other) =>
           Math.max((area.width + other.width) / 2 + 14 - Math.abs(area.x - other.x), 0) * Math.max((area.height + other.height) / 2 + 14 - Math.abs(area.y - other.y), 0));
-        return { slot, area, covered: overlaps.reduce((sum, overlap) => sum + overlap) };
-      });
+        return { slot, aside, area, covered: overlaps.reduce((sum, overlap) => sum + overlap, Math.abs(aside)) };
+      }));
       const [best] = options.sort((one, other) => one.covered - other.covered);
-      for (const { id } of stack) this.#slots.set(id, best.slot);
+      for (const { id } of stack) this.#slots.set(id, best);
       taken.push(best.area);
       worst = Math.max(worst, best.covered / ((best.area.width + 28) * (best.area.height + 28)));
     }
@@ -174,9 +190,9 @@ export class Network {
   /** @param {import("./film.js").Moving[]} stack */
   #message(stack) {
     const [flight] = stack;
-    const [from, to, slot] = [this.#placeOf(flight.from), this.#placeOf(flight.to), this.#slots.get(flight.id) ?? REST];
+    const [from, to, { slot, aside }] = [this.#placeOf(flight.from), this.#placeOf(flight.to), this.#slots.get(flight.id) ?? { slot: REST, aside: 0 }];
     const { progress, lost } = flight;
-    const { x, y } = between(from, to, progress < REST ? (slot * progress) / REST : slot + ((1 - slot) * (progress - REST)) / (1 - REST));
+    const { x, y } = this.#pointOf(flight, progress < REST ? (slot * progress) / REST : slot + ((1 - slot) * (progress - REST)) / (1 - REST), aside);
     const { lines, width, height } = labelOf(flight, this.isBrief);
     const angle = Math.atan2(to.y - from.y, to.x - from.x);
     const edge = Math.min(width / 2 / Math.abs(Math.cos(angle)), height / 2 / Math.abs(Math.sin(angle)));
@@ -188,7 +204,7 @@ export class Network {
       lost ? "" : arrowhead(tip, angle),
       box(0, 0, width, height),
       ...lines.map((line, index) => words(line, 0, 22 * (index - (lines.length - 1) / 2))),
-      stack.length > 1 ? shape("g", { class: "count" }, box(width / 2, -height / 2, 24 + 11 * `${stack.length}`.length, 24), words(`×${stack.length}`, width / 2, -height / 2)) : "",
+      stack.length > 1 ? badge(stack.every(({ label }) => label === flight.label) ? `×${stack.length}` : `+${stack.length - 1}`, width / 2, -height / 2 - 6) : "",
       lost ? cross(between({ x: 0, y: 0 }, tip, 1 + 8 / edge), 8) : "");
   }
 }

@@ -14,9 +14,9 @@
  * @property {import("./threads.js").Inside} [inside]
  * @typedef {import("../../../projects/src/replay/replay.js").Step & Changes} Step
  *
- * @typedef {{violation?: {property: string, rule: string, text: string} | null, solved?: boolean, difference?: string}} Findings What the checks say of a run so far.
+ * @typedef {{violation?: {property: string, rule: string, text: string} | null, solved?: boolean, late?: boolean, forbidden?: string[], difference?: string}} Findings What the checks say of a run so far.
  * @typedef {Findings & {error?: string, steps: Step[], time: number, nodes: string[], code?: Excerpt, packed?: string, lines?: string[]}} Report The answer to a command.
- * @typedef {{goal?: string, removed?: string, hints?: string[], solution?: string, reason?: string, code?: Excerpt, repaired?: string}} Challenge `challenges/` has examples.
+ * @typedef {{goal?: string, removed?: string, hints?: string[], solution?: string, reason?: string, code?: Excerpt, repaired?: string, afterwards?: string}} Challenge `challenges/` has examples.
  * @typedef {Challenge & {name: string, program: string, title: string, text: string, legend?: string, recording?: Report[]}} Story A challenge is a story of one part, with a goal.
  * @typedef {{caption: string, kind: "event" | "question" | "action", commands: string[]}} Part An action without a caption is described by what it causes.
  * @typedef {Part & Findings & {end: number, time: number, code?: Excerpt}} Frame `end` counts the steps up to the frame's end.
@@ -89,10 +89,10 @@ export class Runner {
     for (const part of parts) {
       const frame = { ...part, end: 0, time: 0, code: run.frames.at(-1)?.code };
       for (const command of part.commands) {
-        const { steps, time, nodes, code, violation, solved, difference } = obey(command);
+        const { steps, time, nodes, code, violation, solved, late, forbidden, difference } = obey(command);
         run.steps = command.startsWith("start ") ? steps : run.steps.concat(steps);
         run.nodes = nodes;
-        Object.assign(frame, { end: run.steps.length, time, code: code ?? frame.code, violation, solved, difference });
+        Object.assign(frame, { end: run.steps.length, time, code: code ?? frame.code, violation, solved, late, forbidden, difference });
       }
       run.frames.push(frame);
     }

@@ -24,6 +24,7 @@ export class Workbench {
       advance: () => "step",
       wait: () => "wait 1000",
       kill: () => `${this.#isDown() ? "restart" : "kill"} ${node.value}`,
+      read: () => `read ${node.value}`,
       timeout: () => `timeout ${node.value}`,
       cut: () => `${this.#isCut() ? "mend" : "cut"} ${link.value}`,
       hold: () => `hold ${flight.value}`,

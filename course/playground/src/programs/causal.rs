@@ -56,11 +56,10 @@ impl Server {
         for chat in &self.room.message_history[known..] {
             self.delivered.increment(&chat.sender_id);
             let mut stamp = chat.vector_clock.timestamps.iter();
-            if let Some((author, _)) =
-                stamp.find(|(author, count)| **count > self.delivered.get(author))
-            {
-                self.monitor.borrow_mut().delivers_early(self.id, &chat.content, author);
-            }
+            let missing = stamp.find(|(author, count)| **count > self.delivered.get(author));
+            let missing = missing.map(|(author, count)| (author.clone(), *count));
+            let own = (chat.sender_id.clone(), chat.vector_clock.get(&chat.sender_id));
+            self.monitor.borrow_mut().delivers(self.id, &chat.content, own, missing);
         }
         self.effect("causal_multicast_handler.rs: handle_chat_message")
     }
@@ -124,9 +123,10 @@ impl Node for Server {
 
     fn state(&self) -> Value {
         let room = &self.room;
+        let held = room.hold_back_queue.iter().map(|chat| chat.content.as_str());
         let state = json!({
             "clock": room.vector_clock,
-            "held": room.hold_back_queue.iter().map(|chat| chat.content.as_str()).collect::<Value>(),
+            "held": self.holds_back.then(|| held.collect::<Value>()),
             "heldStamp": room.hold_back_queue.first().map(|chat| vector(&chat.vector_clock)),
             "notes": [format!("{} {}", room.client_ids[0], vector(&room.vector_clock))],
             "fields": { "client": room.client_ids[0] },

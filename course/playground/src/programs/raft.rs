@@ -17,6 +17,7 @@ use crate::cores::raft::node;
 use crate::message::{Body, Message};
 use crate::rules::Removed;
 use crate::world::monitor::SharedMonitor;
+use crate::world::node::id_of;
 pub(super) use crate::world::raft::NODES;
 use crate::world::raft::{
     DISPATCH, READ_WAITS, describe, is_heartbeat, packet, read_note, with_entries,
@@ -154,6 +155,10 @@ impl Node for Server {
         let body = Body::Post { seq: self.posts, text: text.into() };
         let event = self.request(format!("client-of-{}", name(self.id)), body);
         Ok(self.effect(&event, "replication.rs: propose", false))
+    }
+
+    fn redirect(&self) -> Option<usize> {
+        self.node.raft.leader().as_deref().map(id_of)
     }
 
     fn read(&mut self) -> Result<Effect> {

@@ -49,7 +49,7 @@ pub(crate) struct World {
     now: u64,
     rng: Rng,
     /// The last state that a step has shown of each node.
-    states: Vec<Value>,
+    pub(crate) states: Vec<Value>,
     /// The same for its timer.
     timers: Vec<Value>,
     /// The steps since the last report.
@@ -150,9 +150,20 @@ impl World {
         if text.is_empty() {
             return Err("Write a text first.".into());
         }
-        let effect = self.nodes[id].say(text)?;
-        let text = format!("A client of {} writes “{text}”", name(id));
-        self.apply(id, json!({ "text": text, "sort": "chat" }), effect);
+        let (target, own) = (self.nodes[id].redirect().unwrap_or(id), name(id));
+        if self.down.contains(&target) {
+            return Err(format!("{own} sends its client to {}, which is down.", name(target)));
+        }
+        let effect = self.nodes[target].say(text)?;
+        let text = if target == id {
+            format!("A client of {own} writes “{text}”")
+        } else {
+            format!(
+                "{own} does not lead, and sends its client to {}. The client writes “{text}” there",
+                name(target)
+            )
+        };
+        self.apply(target, json!({ "text": text, "sort": "chat" }), effect);
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Checks the safety properties of a run. Each node reports to the monitor after each event.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use serde::Serialize;
@@ -14,6 +14,8 @@ pub(crate) const CAUSAL_ORDER: &str = "Causal Order";
 pub(crate) const TOTAL_ORDER: &str = "Total Order";
 pub(crate) const ONE_LEADER: &str = "One Leader";
 
+/// An author, and the number of one of that author's messages.
+type ChatId = (String, u64);
 pub(crate) type SharedMonitor = Rc<RefCell<Monitor>>;
 
 #[derive(Clone, Debug, Serialize)]
@@ -28,6 +30,8 @@ pub(crate) struct Monitor {
     pub(crate) violations: Vec<Violation>,
     /// The checks of Raft, which are those of the grader.
     pub(crate) referee: Referee,
+    /// The messages of the causal multicast. Each is first delivered by its author's node.
+    texts: BTreeMap<ChatId, String>,
     /// For each sequence number: the node that has delivered it first, and the text.
     sequence: Vec<(usize, String)>,
     /// The running nodes that lead the ring.
@@ -36,9 +40,9 @@ pub(crate) struct Monitor {
 
 impl Monitor {
     pub(crate) fn shared(nodes: usize) -> SharedMonitor {
-        let (violations, sequence, leaders) = Default::default();
+        let (violations, texts, sequence, leaders) = Default::default();
         let referee = Referee::new(nodes, None);
-        Rc::new(RefCell::new(Monitor { violations, referee, sequence, leaders }))
+        Rc::new(RefCell::new(Monitor { violations, referee, texts, sequence, leaders }))
     }
 
     fn report(&mut self, property: &'static str, rule: &str, text: String) {
@@ -55,13 +59,16 @@ impl Monitor {
         }
     }
 
-    /// A node has delivered `text`, and has not yet delivered a message of `author` that precedes it.
-    pub(crate) fn delivers_early(&mut self, id: usize, text: &str, author: &str) {
-        let text = format!(
-            "{} shows “{text:.20}” before a message of {author} that was written or seen earlier.",
-            name(id)
-        );
-        self.report(CAUSAL_ORDER, "a message waits for its causes", text);
+    /// A node of the causal multicast delivers `text`, which is the message `own`, although it lacks the cause `missing`.
+    pub(crate) fn delivers(&mut self, id: usize, text: &str, own: ChatId, missing: Option<ChatId>) {
+        self.texts.insert(own, text.into());
+        if let Some(cause) = missing.and_then(|cause| self.texts.get(&cause)) {
+            let text = format!(
+                "{} shows “{text:.20}” before “{cause:.20}”, which its author had already seen.",
+                name(id)
+            );
+            self.report(CAUSAL_ORDER, "a message waits for its causes", text);
+        }
     }
 
     /// A node of the total order has delivered these texts.
@@ -86,7 +93,7 @@ impl Monitor {
         self.leaders.remove(&id);
         if let Some(other) = self.leaders.first().filter(|_| leads) {
             let text = format!("{} and {} both lead: a split brain.", name(*other), name(id));
-            self.report(ONE_LEADER, "all servers agree on the ring", text);
+            self.report(ONE_LEADER, "a ring has at most one leader", text);
         }
         self.leaders.extend(leads.then_some(id));
     }

@@ -22,6 +22,11 @@ pub(crate) trait Node {
         Err("This program has no chat.".into())
     }
 
+    /// The node to which this one sends a client that wants to write.
+    fn redirect(&self) -> Option<usize> {
+        None
+    }
+
     /// A client of this node asks for the latest chat.
     fn read(&mut self) -> Result<Effect> {
         Err("This program has no linearizable reads.".into())

@@ -108,7 +108,7 @@ fn label(body: &Body) -> String {
 pub(crate) fn describe(body: &Body) -> (String, &'static str, &'static str) {
     match body {
         Body::RequestVote { term, last_log_index, last_log_term } => {
-            let text = format!("REQUEST_VOTE term {term}, last {last_log_index}@{last_log_term}");
+            let text = format!("REQUEST_VOTE term {term}, last #{last_log_index} t{last_log_term}");
             (text, "vote", "election.rs: handle_request_vote")
         }
         Body::Vote { term, granted: true } => {
@@ -120,20 +120,21 @@ pub(crate) fn describe(body: &Body) -> (String, &'static str, &'static str) {
                 (request.term, request.prev_log_index, request.leader_commit);
             let (what, sort) = match request.entries.first() {
                 Some(entry) => (
-                    format!("{}@{} “{}”", index.saturating_add(1), entry.term, text_of(entry)),
+                    format!("#{} t{} “{}”", index.saturating_add(1), entry.term, text_of(entry)),
                     "order",
                 ),
                 None => ("no entry".into(), "beat"),
             };
-            let previous = format!("prev {index}@{}", request.prev_log_term);
-            let text = format!("APPEND_ENTRIES term {term}, {what}, {previous}, commit {commit}");
+            let previous = previous(request);
+            let text =
+                format!("APPEND_ENTRIES term {term}, {what}, prev {previous}, commit {commit}");
             (text, sort, "replication.rs: handle_append_entries")
         }
         Body::Appended { term, success, index } => {
             let (verb, sort) =
-                if *success { ("up to", "ack") } else { ("refused, try after", "error") };
+                if *success { ("OK up to", "ack") } else { ("refused, go back to", "error") };
             (
-                format!("APPENDED term {term}, {verb} {index}"),
+                format!("APPENDED term {term}, {verb} #{index}"),
                 sort,
                 "replication.rs: handle_appended",
             )
@@ -147,7 +148,7 @@ pub(crate) fn describe(body: &Body) -> (String, &'static str, &'static str) {
         }
         Body::InstallSnapshot { term, snapshot } => {
             let (index, last_term) = (snapshot.last_index, snapshot.last_term);
-            let text = format!("INSTALL_SNAPSHOT term {term}, up to {index}@{last_term}");
+            let text = format!("INSTALL_SNAPSHOT term {term}, up to #{index} t{last_term}");
             (text, "order", "snapshots.rs: handle_install_snapshot")
         }
         _ => unreachable!("the other messages are for clients"),

@@ -22,6 +22,7 @@ const BATCH: Rule = Rule(2, 3, "at most 32 entries");
 pub(crate) const LOG_MATCHING: Rule = Rule(2, 5, "Log Matching");
 const FOLLOWER_COMMIT: Rule = Rule(2, 6, "a follower commits what its leader says");
 const COMMIT: Rule = Rule(2, 7, "a commit needs a majority");
+const OWN_TERM: Rule = Rule(2, 7, "an old entry commits only with one of the leader's term");
 pub(crate) const STATE_MACHINE_SAFETY: Rule = Rule(2, 8, "State Machine Safety");
 pub(crate) const CONFIRM: Rule = Rule(2, 9, "confirm only what is applied");
 pub(crate) const SAVE_FIRST: Rule = Rule(3, 2, "save before you send");
@@ -229,7 +230,7 @@ impl Safety {
         let log = self.history.terms(end_of(request)).unwrap_or_default();
         for ((index, own), (entry, since)) in (1..).zip(&log).zip(&self.history.committed) {
             self.at_index(index, LEADER_COMPLETENESS, *own == entry.term || term <= *since, || format!(
-                "{id} leads term {term} without the committed entry {index}@{}. A voter has not compared the logs, or has lost that entry.",
+                "{id} leads term {term} without the committed entry {index} of term {}. A voter has not compared the logs, or has lost that entry.",
                 entry.term
             )).map_err(Breach::symptom)?;
         }
@@ -301,7 +302,8 @@ impl Safety {
         };
         let others = led.matched.iter().filter(|(_, matched)| **matched >= index);
         let holders: Vec<_> = [id].into_iter().chain(others.map(|(id, _)| id.as_str())).collect();
-        self.at_index(index, COMMIT, false, || if holders.len() > self.size / 2 {
+        let has_majority = holders.len() > self.size / 2;
+        self.at_index(index, if has_majority { OWN_TERM } else { COMMIT }, false, || if has_majority {
             format!("{id} commits index {index}, an entry of an earlier term, because a majority has it. See Figure 8 of the paper.")
         } else {
             format!("{id} takes index {index} as committed, but knows of it only on {}. Only a success of term {term} counts, once for each follower.", self.minority(&holders))

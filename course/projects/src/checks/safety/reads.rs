@@ -140,7 +140,8 @@ impl Read {
         let Body::Messages { posts } = answer else { return Ok(()) };
         let end = self.after.saturating_add(posts.len());
         LATEST.require(end >= self.position || posts.len() >= 32, || format!(
-            "{id} shows {client} the chat up to position {end}. Position {} was shown or confirmed before that read began.",
+            "{id} shows {client} a chat that ends{} at position {end}. Position {} was shown or confirmed before that read began.",
+            posts.last().map(|post| format!(" with “{:.20}”", post.text)).unwrap_or_default(),
             self.position
         ))
     }
