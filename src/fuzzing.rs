@@ -162,6 +162,14 @@ pub fn values(data: &[u8]) {
     if let Ok(name) = crate::cli::certificates::domain(&text) {
         assert_eq!(crate::cli::certificates::domain(&name), Ok(name));
     }
+    if let Ok(reference) = text.parse::<crate::domain::content::quotation::Reference>() {
+        assert_eq!(reference.to_string().parse(), Ok(reference));
+    }
+    #[cfg(feature = "import")]
+    let _ = crate::domain::message_link::links_in(&text).fold(0, |end, link| {
+        assert!(end <= link.range.start && text[link.range.clone()].starts_with(link.page));
+        link.range.end
+    });
     if let Ok(bytes) = input::size(&text) {
         assert_eq!(input::size(&bytes.to_string()), Ok(bytes));
     }

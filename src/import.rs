@@ -17,6 +17,7 @@ mod names;
 mod plan;
 mod posts;
 pub(crate) mod records;
+mod references;
 mod report;
 pub(crate) mod roundtable;
 pub(crate) mod slack;
@@ -33,7 +34,7 @@ use posts::Sender;
 use records::{Export, ImportError};
 use report::Report;
 
-use crate::domain::content::import::Fact;
+use crate::domain::content::import::{Fact, ImportItem};
 use crate::domain::ids::Name;
 
 /// The most people and rooms of a request. For each of them, a server checks the rights of all its clients.
@@ -88,6 +89,7 @@ pub(crate) fn run(
     let sorted = &spool.sort().map_err(spool_fault)?;
     plan.report.rights = access.differences(&plan);
     plan.items.iter().for_each(|item| plan.report.note_extra(item, options.now_ms));
+    let timers = plan.items.extract_if(.., |item| matches!(item, ImportItem::Timer(..))).collect();
     if !options.is_dry {
         for few in std::mem::take(&mut plan.items).chunks(DIRECTORY_ITEMS) {
             few.iter().try_for_each(|item| link.push(item.clone()))?;
@@ -103,7 +105,9 @@ pub(crate) fn run(
     (0..sorted.repeated).for_each(|_| plan.report.left_out.add("copies of other messages", ""));
     let (real, file_bytes_max) = ((!options.is_dry).then_some(&mut *link), survey.file_bytes_max);
     let mut sender = Sender { plan: &mut plan, sorted, export, link: real, file_bytes_max };
-    let sent = emoji::send_all(&mut sender).and_then(|()| sender.send_all(progress));
+    let sent = emoji::send_all(&mut sender)
+        .and_then(|()| sender.send_all(progress))
+        .and_then(|()| sender.send_timers(timers));
     sent.map_err(|error| {
         ImportError(format!("{error}; the same command goes on where this one has stopped"))
     })?;

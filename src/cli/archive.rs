@@ -21,8 +21,8 @@ use super::output::say;
 use super::restore::ExportOptions;
 use crate::domain::Index;
 use crate::domain::content::archive::{
-    ArchivedFile, ArchivedMessage, EMOJI, FORMAT, MANIFEST, MESSAGES, Manifest, PEOPLE, ROOMS,
-    TIMERS,
+    ArchivedFile, ArchivedMessage, ArchivedQuote, EMOJI, FORMAT, MANIFEST, MESSAGES, Manifest,
+    PEOPLE, ROOMS, TIMERS,
 };
 use crate::domain::content::media_of;
 use crate::domain::content::resolve::Prefer;
@@ -230,10 +230,16 @@ impl Contents<'_> {
         room_id: &str,
         mut take: impl FnMut(ArchivedMessage) -> io::Result<()>,
     ) -> io::Result<()> {
-        self.archivist.messages(room_id, |message| take(self.with_paths(message)))
+        self.archivist.messages(room_id, |message| take(self.completed(message)))
     }
 
-    fn with_paths(&self, mut message: ArchivedMessage) -> ArchivedMessage {
+    /// `message` with the paths of its files. Its quotation names no room outside the archive.
+    fn completed(&self, mut message: ArchivedMessage) -> ArchivedMessage {
+        if let Some(quote) = &mut message.references.quotes
+            && !self.rooms.contains(&quote.room_id())
+        {
+            *quote = ArchivedQuote::default();
+        }
         for file in message.files.iter_mut().filter(|it| !self.lost.contains(&it.number)) {
             file.path = Some(path_of(file));
         }

@@ -330,6 +330,7 @@ impl Window {
         let name = self.people.called(&delivery.sender);
         let line = message_line(delivery, number, &name, self.is_mentioned(delivery), self.style);
         let below = number.map(|number| self.lines_below(delivery, number)).unwrap_or_default();
+        self.ask_for_quotation(delivery);
         format!("{text}{start}{line}\n{below}")
     }
 

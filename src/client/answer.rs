@@ -5,12 +5,13 @@ use serde::de::DeserializeOwned;
 use super::event::{ClientEvent, Delivery};
 use crate::domain::content::bots::{BotCommands, CommandStep};
 use crate::domain::content::home::HomeAnswer;
+use crate::domain::content::quotation::{Quotation, QuotationRequest};
 use crate::domain::content::reach::Reach;
 use crate::domain::content::{
     Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
     PeopleRequest, RoomList, ThreadRequest, Update,
 };
-use crate::domain::{Kind, Message};
+use crate::domain::{Index, Kind, Message};
 
 /// What a server tells only the clients that accept it.
 #[derive(Clone, Debug, PartialEq)]
@@ -56,6 +57,8 @@ pub(crate) enum Answer {
     Path(Reply<FilePath>),
     /// Whom the mentions of a text notify.
     Reach(Reply<Reach>),
+    /// What the message with this index quotes.
+    Quotation(Option<Index>, Reply<Quotation>),
     /// The slash commands of bots.
     Commands(Reply<BotCommands>),
     /// The caller has waited for the reply, and has it.
@@ -104,6 +107,10 @@ impl ClientEvent {
                 reply.map(|ack| ack.room_id.clone()),
             ),
             Kind::Resolve if !room.is_empty() => Answer::Reach(reply.map(content)),
+            Kind::Quotation => Answer::Quotation(
+                content::<QuotationRequest>(&request).quoted_by,
+                reply.map(content),
+            ),
             Kind::Home => Answer::Commands(reply.map(|msg| content::<HomeAnswer>(msg).commands)),
             Kind::Upload | Kind::Download => Answer::Path(reply.map(content)),
             kind => Answer::Done(kind, reply.map(drop)),

@@ -41,6 +41,8 @@ pub(crate) mod membership;
 pub(crate) mod operation;
 mod people;
 mod push;
+#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
+pub(crate) mod quotation;
 pub(crate) mod reach;
 pub(crate) mod resolve;
 mod revision;

@@ -25,6 +25,8 @@ pub(crate) mod letters;
 pub(crate) mod markup;
 pub mod mentions;
 pub mod message;
+#[cfg(feature = "import")]
+pub(crate) mod message_link;
 pub(crate) mod shown_names;
 pub(crate) mod sight;
 

@@ -38,6 +38,7 @@ mod line;
 mod messages;
 mod modes;
 mod people;
+mod quotations;
 mod quotes;
 mod registration;
 mod render;

@@ -11,7 +11,7 @@ use super::records::ImportError;
 use crate::client::AskError;
 use crate::client::status_query::{connected, is_safe, refused, wait_for};
 use crate::config::is_loopback;
-use crate::domain::content::import::{Import, ImportItem, Survey};
+use crate::domain::content::import::{FoundPost, Import, ImportItem, PostKey, Survey};
 use crate::domain::content::{ClusterStatus, FilePath, Upload};
 use crate::domain::ids::Name;
 use crate::domain::{ClusterName, Index, Kind, Message};
@@ -37,6 +37,8 @@ pub(crate) struct Link {
     tls: Option<ClientTls>,
     /// The cluster that the operator has named, or else that of the first server.
     cluster: Option<ClusterName>,
+    /// The address of the chat's page, if the operator has set one.
+    pub(super) chat_url: Option<String>,
     threads: Threads,
     manager: ConnectionManager,
     conn: Option<Arc<TCPConnection>>,
@@ -65,6 +67,7 @@ impl Link {
             threads,
             manager,
             conn: None,
+            chat_url: None,
             has_answered: false,
             requests: 0,
             batch: (Vec::new(), 0),
@@ -84,7 +87,7 @@ impl Link {
                 survey: true,
                 access: true,
                 after: all.facts.last().cloned(),
-                items: Vec::new(),
+                ..Import::default()
             })?;
             let page: Survey = answer.content.parse().map_err(unexpected)?;
             if page.facts.is_empty() {
@@ -114,6 +117,17 @@ impl Link {
     pub(super) fn flush(&mut self) -> Result<(), ImportError> {
         let (items, _) = std::mem::take(&mut self.batch);
         self.ask(&Import { items, ..Import::default() }).map(drop)
+    }
+
+    /// The index of the post with this `key` in the room `source`, if that post was added.
+    pub(super) fn index_of(
+        &mut self,
+        source: String,
+        key: PostKey,
+    ) -> Result<Option<Index>, ImportError> {
+        self.flush()?;
+        let answer = self.ask(&Import { find: Some((source, key)), ..Import::default() })?;
+        answer.content.parse().map(|FoundPost { index }| index).map_err(unexpected)
     }
 
     /// Stores `bytes` on a majority, as a file of the account `by`. Returns its number.
@@ -200,6 +214,7 @@ impl Link {
             return Err(refused("WRONG_CLUSTER", &reason));
         }
         self.has_answered = true;
+        self.chat_url.clone_from(&status.operation.chat_url);
         for address in status.servers.iter().map(|server| server.address.to_string()) {
             if (self.tls.is_some() || is_loopback(&address)) && !self.addresses.contains(&address) {
                 self.addresses.push(address);

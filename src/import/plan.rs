@@ -12,6 +12,7 @@ use super::records::{Attachment, ImportError, Person, PersonKind, Post, Room, Si
 use super::report::Report;
 use super::spool::Spool;
 use super::{Options, Progress, Stage, spool_fault};
+use crate::domain::content::archive::ArchivedReferences;
 use crate::domain::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::import::{
     Fact, ImportItem, ImportedPerson, Limit, Runs, SLACK_EXPORT, Survey,
@@ -20,7 +21,7 @@ use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::mentions::{CHANNEL, HERE};
-use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7};
 use crate::visible::visible;
 
 /// The end of the year 9999, in milliseconds since 1970.
@@ -36,6 +37,8 @@ pub(super) struct Plan {
     pub(super) rooms: Vec<PlannedRoom>,
     /// The new people and rooms, each before its first use.
     pub(super) items: Vec<ImportItem>,
+    /// The messages that each timer names, by its account and its id.
+    pub(super) timer_references: BTreeMap<(String, String), ArchivedReferences>,
     pub(super) report: Report,
     /// The latest rules that all servers know.
     pub(super) rules: RulesVersion,
@@ -132,8 +135,9 @@ impl<'a> Planner<'a> {
         user_names.taken.extend(accounts.iter().cloned().chain([CHANNEL, HERE].map(String::from)));
         Ok(Self {
             plan: Plan {
-                rules: [V0_3, V0_4, V0_5]
-                    [usize::from(survey.upgraded) + usize::from(survey.migrated)],
+                rules: [V0_3, V0_4, V0_5, V0_7][usize::from(survey.upgraded)
+                    + usize::from(survey.migrated)
+                    + usize::from(survey.quotations)],
                 emoji: std::mem::take(&mut survey.emoji),
                 unmet: std::mem::take(&mut survey.posts),
                 roles: std::mem::take(&mut survey.roles),
@@ -159,8 +163,7 @@ impl<'a> Planner<'a> {
         items.sort_by_key(|item| match item {
             ImportItem::Room(room) => room.archived,
             ImportItem::Outline(_, outline) => outline.archived,
-            // One that is due fires at once, so it follows all rooms.
-            item => matches!(item, ImportItem::Timer(..)),
+            _ => false,
         });
         for _ in items.extract_if(.., |it| *rules < V0_5 && it.needs_migration()) {
             report.lost.add("required factors, marks of bots, timers, named groups and the team's name, which need version 0.5 on all servers", "");
@@ -363,7 +366,7 @@ impl Sink for Planner<'_> {
             .extend((!url.is_empty()).then_some(ImportItem::Change(TeamChange::Meeting { url })));
     }
 
-    fn timer(&mut self, by: &str, mut timer: Timer) {
+    fn timer(&mut self, by: &str, mut timer: Timer, references: ArchivedReferences) {
         let Some(user) = self.user_name(by).map(String::from) else { return };
         let room_id = match partner(&timer.room_id, by) {
             Some(other) => self.user_name(other).map(|it| conversation(&user, it)),
@@ -376,6 +379,7 @@ impl Sink for Planner<'_> {
             None if timer.room_id.is_empty() => {}
             None => timer.give_back(&timer.room_id.clone(), "it was not imported"),
         }
+        self.plan.timer_references.insert((user.clone(), timer.id.clone()), references);
         self.plan.items.push(ImportItem::Timer(user, timer));
     }
 

@@ -60,7 +60,7 @@ impl Sender<'_> {
         self.flush()
     }
 
-    fn flush(&mut self) -> Result<(), ImportError> {
+    pub(super) fn flush(&mut self) -> Result<(), ImportError> {
         self.link.as_mut().map_or(Ok(()), |link| link.flush())
     }
 
@@ -123,7 +123,12 @@ impl Sender<'_> {
                     Uploaded::Postponed => postponed.push(attachment),
                 }
             }
+            if let Some(references) = &post.references {
+                text = self.with_new_links(&text, references)?;
+            }
+            let of_first_part = post.references.as_ref().filter(|_| part == 0);
             let message = ImportedPost {
+                quote: of_first_part.and_then(|references| self.quote_of(references)),
                 files,
                 pinned: part == 0 && post.is_pinned && self.may_pin(number),
                 in_room: post.is_in_room && self.takes_pins(),

@@ -14,6 +14,7 @@ use std::io::Read;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::content::archive::ArchivedReferences;
 use crate::domain::content::home::Groups;
 use crate::domain::content::import::RoomRights;
 use crate::domain::content::timer::Timer;
@@ -54,7 +55,7 @@ pub(crate) trait Sink {
     fn groups(&mut self, _groups: Groups, _meeting: String) {}
 
     /// Adds a timer of the person with this id. It names its room by the id, too.
-    fn timer(&mut self, _by: &str, _timer: Timer) {}
+    fn timer(&mut self, _by: &str, _timer: Timer, _references: ArchivedReferences) {}
 
     /// Adds one of the team's own emoji, which has the name of its `picture`.
     fn emoji(&mut self, _picture: Attachment) {}
@@ -183,6 +184,8 @@ pub(crate) struct Post {
     pub(crate) edited_ms: Option<u64>,
     pub(crate) reactions: Vec<Reaction>,
     pub(crate) attachments: Vec<Attachment>,
+    /// `None` unless the export is an archive of Roundtable. Only there does a link name a message of the export.
+    pub(crate) references: Option<ArchivedReferences>,
 }
 
 /// One person's reaction to a message.

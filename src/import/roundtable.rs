@@ -88,8 +88,8 @@ impl Export for Roundtable {
             Ok(())
         })?;
         sink.groups(groups, meeting);
-        self.lines((TIMERS, timers), |ArchivedTimer { by, timer }, _| {
-            sink.timer(&by, timer);
+        self.lines((TIMERS, timers), |ArchivedTimer { by, references, timer }, _| {
+            sink.timer(&by, timer, references);
             Ok(())
         })?;
         if lacks.is_none() {
@@ -209,6 +209,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         edited_ms: line.edited_ms,
         reactions: reactions.collect(),
         attachments,
+        references: Some(line.references),
     };
     sink.post(post).map_err(Fault::Other)
 }

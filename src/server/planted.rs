@@ -200,6 +200,8 @@ pub(crate) enum ChatFault {
     OpenLists,
     OpenExport,
     OpenQuotation,
+    /// QUOTATION shows a quoted message to every reader.
+    OpenReference,
     OpenEvents,
 }
 

@@ -161,6 +161,8 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "Mark" => rewrite::<content::home::Mark>(content),
         "CardChange" => rewrite::<content::home::CardChange>(content),
         "TeamChange" => rewrite::<content::home::TeamChange>(content),
+        "QuotationRequest" => rewrite::<content::quotation::QuotationRequest>(content),
+        "Quotation" => rewrite::<content::quotation::Quotation>(content),
         "HomeRequest" => rewrite::<content::home::HomeRequest>(content),
         "HomeAnswer" => rewrite::<content::home::HomeAnswer>(content),
         "Naming" => rewrite::<content::Naming>(content),

@@ -160,6 +160,11 @@ class Mail(MailCase):
         self.assertEqual(quotes(self.post.wait("bob", "unread")), ["@bob one", "two", "three"])
         self.does("alice", "CHAT", "alice+bob", "four")
         self.assertEqual(quotes(self.post.wait("bob", "unread", 2)), ["four"])
+        for count, (room, shown) in enumerate({"lobby": "> alice: @bob one", "plans": "> a message that you cannot read"}.items(), 3):
+            index = self.does("alice", "HISTORY", room, since=0)["content"]["messages"][-1]["seq"]
+            reference = self.does("alice", "QUOTATION", room, message=index)["content"]["reference"]
+            self.does("alice", "CHAT", "alice+bob", f"\x01TAGS +roundtable/quote={reference}\x01look")
+            self.assertEqual(quotes(self.post.wait("bob", "unread", count)), [shown, "look"])
 
     def test_names_stay_text_and_one_click_ends_the_mails(self):
         self.start()

@@ -11,10 +11,14 @@ use super::prose::{Lookup, escaped, html_of};
 use super::{ArchivedMessage, Contents, Index, Zip, entry};
 use crate::cli::render::local;
 use crate::domain::content::import::Readers;
+use crate::domain::content::quotation::FORWARDED;
 use crate::domain::formatting::unformatted;
+use crate::server::chat_state::quotations::DEPTH_MAX;
 
 /// A page ends after this many bytes.
 const PAGE_BYTES: usize = 512 * 1024;
+/// The most characters of a quoted text.
+const QUOTED_CHARS: usize = 600;
 const HEAD: &str = concat!(
     r#"<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src 'self' file:">
@@ -121,7 +125,7 @@ impl Pages<'_, '_> {
         for index in &message.replies {
             if let Some(reply) = self.contents.archivist.message_at(self.room_id, *index) {
                 self.early.insert(*index);
-                self.article(&self.contents.with_paths(reply), ("m", "reply"), "")?;
+                self.article(&self.contents.completed(reply), ("m", "reply"), "")?;
             }
         }
         Ok(())
@@ -141,6 +145,33 @@ impl Pages<'_, '_> {
         format!(
             r#"<p>In reply to <a href="{}-{page}.html#m{root}" dir="auto">{start}</a></p>"#,
             self.number
+        )
+    }
+
+    /// What `message` quotes, up to this `depth`. A quotation from the same room links to its original.
+    fn quotation(&self, message: &ArchivedMessage, depth: usize) -> String {
+        let Some(quote) = message.references.quotes.as_ref().filter(|_| depth > 0) else {
+            return String::new();
+        };
+        let (contents, room_id) = (self.contents, quote.room_id());
+        let Some(quoted) = quote.id.and_then(|id| contents.archivist.message_at(&room_id, id))
+        else {
+            return "<blockquote><small>A message that is not in this archive</small></blockquote>"
+                .into();
+        };
+        let name = contents.names(std::slice::from_ref(&quoted.by));
+        let mut time = local(quoted.ms).strftime("%Y-%m-%d %H:%M %Z").to_string();
+        if room_id == self.room_id {
+            let root = quoted.thread.unwrap_or(quoted.id);
+            let page = self.starts.partition_point(|(first, _)| *first <= root);
+            time = format!(r#"<a href="{}-{page}.html#m{}">{time}</a>"#, self.number, quoted.id);
+        }
+        let start = format!("{:.QUOTED_CHARS$}", quoted.text);
+        let dots = if start.len() < quoted.text.len() { "…" } else { "" };
+        let text = html_of(&(start + dots), contents);
+        let nested = self.quotation(&contents.completed(quoted), depth - 1);
+        format!(
+            r#"<blockquote><b><bdi>{name}</bdi></b> <small>{time}</small>{nested}<div class="text" dir="auto">{text}</div></blockquote>"#
         )
     }
 
@@ -165,8 +196,13 @@ impl Pages<'_, '_> {
             out,
             r##"<article id="{anchor}{id}" class="{class}"><b><bdi>{name}</bdi></b> <small><a href="#{anchor}{id}">{time}</a>{edited}{pinned}</small>{note}"##
         )?;
+        out.extend(self.quotation(message, DEPTH_MAX).bytes());
+        let is_only_forwarded = message.references.quotes.is_some() && message.text == FORWARDED;
         // A message without words has the names of its files as its text.
-        if message.text != message.files.iter().map(|it| &*it.name).collect::<Vec<_>>().join(", ") {
+        if !is_only_forwarded
+            && message.text
+                != message.files.iter().map(|it| &*it.name).collect::<Vec<_>>().join(", ")
+        {
             write!(
                 out,
                 r#"<div class="text{action}" dir="auto">{}</div>"#,

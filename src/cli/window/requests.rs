@@ -122,6 +122,9 @@ impl Window {
             Answer::Inbox(asked, page) => self.on_inbox(asked, page.map_err(refusal)),
             Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
             Answer::Marked(room, page) => self.on_marked(&room, &page?),
+            Answer::Quotation(index, quotation) => {
+                self.on_quotation(index, &quotation?).unwrap_or_default()
+            }
             // The message itself is answered, also by a server that is too old for this question.
             Answer::Reach(reach) => {
                 let missed = reach.unwrap_or_default().missed;

@@ -18,6 +18,8 @@ pub(crate) const MESSAGES: &str = "messages.jsonl";
 pub(crate) const EMOJI: &str = "emoji.jsonl";
 pub(crate) const TIMERS: &str = "timers.jsonl";
 pub(crate) const FORMAT: u32 = 1;
+/// Follows a user name if an earlier owner of that name is meant.
+pub(crate) const FORMER: &str = "~former";
 
 /// The format, and the number of lines of each entry.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -99,6 +101,43 @@ pub(crate) struct ArchivedMessage {
     pub(crate) reactions: Vec<Reaction>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<ArchivedFile>,
+    #[serde(default, skip_serializing_if = "ArchivedReferences::is_empty")]
+    pub(crate) references: ArchivedReferences,
+}
+
+/// The other messages that a message or a timer names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ArchivedReferences {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quotes: Option<ArchivedQuote>,
+    /// The id of the message for each link with a stamp. The index in such a link may be that of another site.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) links: BTreeMap<String, Index>,
+}
+
+impl ArchivedReferences {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ArchivedQuote {
+    /// Empty if the archive has no message of that room.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) room: String,
+    /// `None` if the archive lacks the message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) id: Option<Index>,
+}
+
+impl ArchivedQuote {
+    /// The id of its room in the chat.
+    pub(crate) fn room_id(&self) -> String {
+        self.room.replace(FORMER, "")
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -114,6 +153,8 @@ pub(crate) struct ArchivedFile {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ArchivedTimer {
     pub(crate) by: String,
+    #[serde(default, skip_serializing_if = "ArchivedReferences::is_empty")]
+    pub(crate) references: ArchivedReferences,
     #[serde(flatten)]
     pub(crate) timer: super::timer::Timer,
 }

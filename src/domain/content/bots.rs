@@ -53,6 +53,9 @@ pub(crate) struct Context {
     /// Each display name after an `@`, as it was typed, with its user unless several have that name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) display_names: BTreeMap<String, Option<String>>,
+    /// What the message quotes, as one line for this reader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quotation: Option<String>,
 }
 
 /// EVENTS from a client.

@@ -205,4 +205,7 @@ pub(crate) struct HomeAnswer {
     /// For an admin: whether anything was imported.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_imported: bool,
+    /// Whether all servers take a [quotation](super::quotation).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_quotations: bool,
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::quotation::Reference;
 use super::{Reaction, Role, Rule, Upload, is_zero};
 use crate::domain::Index;
 use crate::domain::ids::Name;
@@ -25,11 +26,20 @@ pub(crate) struct Import {
     /// The last fact of the previous page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) after: Option<Fact>,
+    /// Asks instead for the index of an imported post, by the source of its room and its key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) find: Option<(String, PostKey)>,
 }
 
 impl Import {
     /// The most items of a request.
     pub(crate) const ITEMS_MAX: usize = 1000;
+}
+
+/// The answer to [`Import::find`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct FoundPost {
+    pub(crate) index: Option<Index>,
 }
 
 /// One thing to add.
@@ -66,6 +76,12 @@ impl ImportItem {
             Self::Room(room) => Some((format!("#{}", room.name), room.slack_id.clone()?)),
             _ => None,
         }
+    }
+
+    /// Whether it has a quotation, which needs version 0.7.
+    pub(crate) fn is_quoting(&self) -> bool {
+        matches!(self, Self::Post(post) if post.quote.is_some())
+            || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
     /// Whether version 0.4 cannot read it.
@@ -226,6 +242,8 @@ pub(crate) struct ImportedPost {
     /// For a reply: whether its room shows it, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) in_room: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quote: Option<Reference>,
 }
 
 /// The posts that a room has got: the first and the last key of each run without a gap.
@@ -256,6 +274,7 @@ impl Runs {
 
 /// A page of what an importer must know before it chooses names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct Survey {
     /// In order. The page after the last one is empty.
     pub(crate) facts: Vec<Fact>,
@@ -270,6 +289,9 @@ pub(crate) struct Survey {
     /// The same for those that [need the migration](ImportItem::needs_migration).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) migrated: bool,
+    /// The same for quotations, and for [`Import::find`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) quotations: bool,
     /// On the last page: the emoji that the team has, or that an earlier import has brought.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) emoji: BTreeSet<String>,

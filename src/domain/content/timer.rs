@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::is_zero;
+use super::quotation::Reference;
 
 pub(crate) const NO_TIMER: &str = "there is no such timer; it has fired, or was cancelled";
 const TEXT_BYTES_MAX: usize = 16_000;
@@ -23,6 +24,9 @@ pub(crate) struct Timer {
     /// When it was set, which tells it from an earlier timer with its id.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) set_ms: u64,
+    /// What its message will quote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) quote: Option<Reference>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +66,11 @@ impl TimerRequest {
     pub(crate) fn set(id: String, at: u64, text: String, room_id: &str) -> Self {
         let what = if room_id.is_empty() { Purpose::Reminder } else { Purpose::Message };
         Self::Set(Timer { id, what, at, text, ..Timer::default() })
+    }
+
+    /// Whether it sets a timer with a quotation.
+    pub(crate) fn is_quoting(&self) -> bool {
+        matches!(self, Self::Set(Timer { quote: Some(_), .. }))
     }
 
     /// What is wrong with it, if anything.

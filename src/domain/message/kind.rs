@@ -190,6 +190,8 @@ pub enum Kind {
     Delivered,
     /// A person uses the slash command of a bot, or the bot replies to that person alone. It is never in the log, and fails if it is lost.
     Command,
+    /// A client asks how to quote a message, or what a message quotes; and the answer.
+    Quotation,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -302,7 +304,7 @@ impl Kind {
             T::Thread | T::Rooms | T::Inbox | T::People | T::Typing => QUESTION.since(3),
             // Only the server that is asked has to know these.
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => QUESTION.since(3),
-            T::Events => QUESTION.since(3),
+            T::Events | T::Quotation => QUESTION.since(3),
             T::Command => QUESTION.since(6),
             T::Delivered => CHANGE.since(6),
             T::Stats => Rules { feature: "statistics", ..QUESTION },

@@ -27,7 +27,7 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
     let files = details.files.iter();
     let files =
         files.map(|it| json!({ "id": it.file, "name": it.upload.name, "size": it.upload.size }));
-    json!({
+    let mut fields = json!({
         "id": msg.seq,
         "room": msg.room_id,
         "sender": msg.sender_id,
@@ -43,5 +43,9 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
         "replies": details.replies,
         "reactions": details.reactions,
         "files": files.collect::<Vec<_>>(),
-    })
+    });
+    if let Some(quotation) = context.quotation {
+        fields["quotation"] = quotation.into();
+    }
+    fields
 }

@@ -11,6 +11,7 @@ use super::client::Updates;
 use super::registration::word;
 use super::reply::{Reply, parse_time, time_text};
 use super::session::{Halt, Session, content_of};
+use crate::domain::content::quotation::is_quoting;
 use crate::domain::content::{
     Deletion, HistoryPage, HistoryRequest, ReadMarker, RoomStatistics, Statistics, StatusRequest,
 };
@@ -202,14 +203,19 @@ impl Session<'_> {
                 } else {
                     let has_events = self.capabilities.has("draft/event-playback");
                     let told = if has_events { Cow::Borrowed(msg) } else { without_events(msg) };
-                    let mut lines = self.names.lines(&told, self.capabilities);
+                    let mut lines = self.names.stored_lines(&told, self.capabilities);
                     if let Some(details) = details.iter().rfind(|it| it.seq == msg.seq) {
                         lines.extend(self.names.reactions(details, self.capabilities));
                     }
                     lines
                 }
             };
-            let rendered: Vec<Lines> = page.messages.iter().map(lines).collect();
+            let mut rendered: Vec<Lines> = page.messages.iter().map(lines).collect();
+            for (msg, lines) in page.messages.iter().zip(&mut rendered).take(limit) {
+                if is_quoting(msg.content.text()) && !lines.is_empty() {
+                    lines.extend(self.quotation_lines(msg)?);
+                }
+            }
             self.history_bytes += rendered.iter().flatten().map(Reply::bytes).sum::<usize>();
             messages.extend(rendered);
             match page.next.filter(|_| messages.len() < limit) {

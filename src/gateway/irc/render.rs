@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::capabilities::Capabilities;
 use super::line::{Line, REST_BYTES_MAX};
 use super::modes::change_text;
+use super::quotations::ping_after;
 use super::quotes::Quotes;
 use super::reply::{Reply, time_text};
 use super::split::split;
@@ -67,8 +68,8 @@ impl Names {
     pub(super) fn lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
         match msg.kind() {
             Kind::Chat => {
-                let mut lines = self.chat(msg, capabilities, true);
-                lines.extend(self.link(msg, capabilities));
+                let mut lines = self.stored_lines(msg, capabilities);
+                lines.extend(ping_after(msg));
                 lines
             }
             Kind::Update => self.update(msg, capabilities).unwrap_or_default(),
@@ -87,6 +88,13 @@ impl Names {
                     .collect()
             }
         }
+    }
+
+    /// The lines of the stored CHAT `msg`, without its quotation.
+    pub(super) fn stored_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
+        let mut lines = self.chat(msg, capabilities, true);
+        lines.extend(self.link(msg, capabilities));
+        lines
     }
 
     /// The line about a change of a room or its members.
@@ -167,7 +175,12 @@ impl Names {
     }
 
     /// A CHAT: as many lines as its text needs. Only a stored one `is_named`.
-    fn chat(&self, msg: &Message, capabilities: Capabilities, is_named: bool) -> Vec<Reply> {
+    pub(super) fn chat(
+        &self,
+        msg: &Message,
+        capabilities: Capabilities,
+        is_named: bool,
+    ) -> Vec<Reply> {
         let (source, target) = (self.source(&msg.sender_id), channel(msg));
         let said = ChatText::parse(msg.content.text());
         let has_tags = capabilities.has("message-tags");

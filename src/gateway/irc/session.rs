@@ -13,6 +13,7 @@ use super::account::Account;
 use super::capabilities::Capabilities;
 use super::client::{Answer, Client};
 use super::history::Missed;
+use super::quotations::chat_named_by;
 use super::registration::{Registration, word};
 use super::render::Names;
 use super::reply::{Reply, list};
@@ -420,6 +421,11 @@ impl<'a> Session<'a> {
         }
         if line.params.contains(&Kind::People.as_str()) {
             self.tell_display_names()?;
+        }
+        let quoting = line.params.iter().copied().find_map(chat_named_by);
+        if let Some(chat) = quoting.filter(|_| self.is_registered()) {
+            let lines = self.quotation_lines(&chat)?;
+            self.replies.extend(lines);
         }
         Ok(())
     }

@@ -22,6 +22,7 @@ fn lists_of(kind: Kind) -> &'static str {
         T::Account | T::Login => "SENT_ONCE ANSWERS",
         T::Audit
         | T::Marked
+        | T::Quotation
         | T::Stats
         | T::History
         | T::Search

@@ -55,6 +55,7 @@ pub(super) fn post(
         edited_ms: stamp(&message["edited"]["ts"]).map(|(_, time_ms)| time_ms),
         reactions: reactions(message, day, sink),
         attachments: Vec::new(),
+        references: None,
         id,
     };
     // Until 2018 a message had one `file`. A comment names the file that it is about.

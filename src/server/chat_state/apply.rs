@@ -182,6 +182,7 @@ impl ReplicatedStorage {
             T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member | T::Marked => return None,
+            T::Quotation => return None,
             T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
             T::Home | T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => return None,

@@ -5,16 +5,20 @@
 use std::collections::BTreeSet;
 
 use super::ReplicatedStorage;
+use super::quotations::Quotations;
 use super::rooms::access::Writers;
 use super::rooms::members::Rank;
 use super::store::{MessageStore, Read};
 use crate::domain::content::archive::{
-    ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedRoom, ArchivedTimer, Lacks,
+    ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedQuote, ArchivedReferences, ArchivedRoom,
+    ArchivedTimer, FORMER, Lacks,
 };
 use crate::domain::content::import::{Readers, RoomRights};
 use crate::domain::content::login::Passwords;
+use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Rule, SharedFile};
 use crate::domain::ids::partners;
+use crate::domain::message_link::links_in;
 use crate::domain::{ChatText, Index, Kind, Message};
 
 /// Stands for a deleted message whose thread remains.
@@ -48,9 +52,44 @@ impl Archivist<'_> {
 
     pub(crate) fn timers(self) -> impl Iterator<Item = ArchivedTimer> {
         let marks = &self.0.marks;
-        marks.due_accounts(u64::MAX).flat_map(|by| {
-            marks.timers(by).iter().map(|it| ArchivedTimer { by: by.clone(), timer: it.clone() })
+        marks.due_accounts(u64::MAX).flat_map(move |by| {
+            marks.timers(by).iter().cloned().map(move |mut timer| {
+                let references = self.references(timer.quote.take(), &timer.text);
+                ArchivedTimer { by: by.clone(), references, timer }
+            })
         })
+    }
+
+    /// The messages that `quote` and the links in `text` name.
+    fn references(self, quote: Option<Reference>, text: &str) -> ArchivedReferences {
+        let (state, cache) = (self.0, self.0.messages.cache());
+        let quotes = quote.map(|quote| {
+            let found = cache.patiently(|| Quotations(state).locate(&quote)).unwrap_or_default();
+            let id = found.and_then(|said| said.seq);
+            let kept = state.messages.summary(&quote.room_id).filter(|room| room.messages > 0);
+            let room = kept.map(|_| self.room_at(&quote.room_id, id.unwrap_or(Index::MAX)));
+            ArchivedQuote { room: room.unwrap_or_default(), id }
+        });
+        let links = links_in(text).filter_map(|link| {
+            let stamp = link.stamp?;
+            let index = cache.patiently(|| state.stamps().index_of(&link.room_id, stamp)).ok()?;
+            (index > 0).then(|| (text[link.range].into(), index))
+        });
+        ArchivedReferences { quotes, links: links.collect() }
+    }
+
+    /// The id of the person who had the user name `name` at the index `seq`.
+    fn owner_at(self, name: &str, seq: Index) -> String {
+        let is_former = self.0.people.account(name).is_some_and(|account| account.since > seq);
+        if is_former { format!("{name}{FORMER}") } else { name.into() }
+    }
+
+    /// The id that the archive gives `room_id` for a message at the index `seq`.
+    fn room_at(self, room_id: &str, seq: Index) -> String {
+        match partners(room_id) {
+            Some((one, other)) => [one, other].map(|name| self.owner_at(name, seq)).join("+"),
+            None => room_id.into(),
+        }
     }
 
     /// A person without an account is a disabled one.
@@ -211,10 +250,7 @@ impl Archivist<'_> {
         let tombstone = if is_lost_root { self.0.messages.message(room_id, seq)? } else { None };
         let said = ChatText::parse(msg.map_or(DELETED, |it| it.content.text()));
         let is_shown = !said.text.trim().is_empty() || !details.files.is_empty();
-        let owner = |name: &str| {
-            let is_former = self.0.people.account(name).is_some_and(|it| it.since > seq);
-            if is_former { format!("{name}~former") } else { name.into() }
-        };
+        let quote = msg.map_or(Ok(None), |msg| Quotations(self.0).stored_with(msg))?;
         let file = |it: SharedFile| ArchivedFile {
             number: it.file,
             name: it.upload.name,
@@ -223,9 +259,9 @@ impl Archivist<'_> {
         };
         Ok(msg.or(tombstone.as_ref()).filter(|_| is_shown).map(|msg| ArchivedMessage {
             id: seq,
-            room: partners(room_id)
-                .map_or_else(|| room_id.into(), |(one, other)| [one, other].map(owner).join("+")),
-            by: owner(&msg.sender_id),
+            room: self.room_at(room_id, seq),
+            by: self.owner_at(&msg.sender_id, seq),
+            references: self.references(quote, said.text),
             ms: details.written_ms.or(msg.timestamp).unwrap_or_default(),
             text: said.action().unwrap_or(said.text.into()).into(),
             action: said.action().is_some(),

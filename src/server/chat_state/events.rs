@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::Overview;
+use super::quotations::Quotations;
 use super::store::{Item, MessageStore, Read, Seek};
 use crate::domain::content::bots::{Context, Event, EventPage, Happening, RoomKind};
 use crate::domain::content::{Cause, Reason, Update};
@@ -129,6 +130,7 @@ impl<'a> Overview<'a> {
             mentions,
             groups,
             display_names: display_names.into_inner(),
+            quotation: Quotations(self.0).summary_for(reader, said)?,
         };
         Ok(Update { context: Some(context.into()), ..details })
     }

@@ -7,6 +7,7 @@
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::V0_6;
 use super::{Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
+use crate::domain::content::quotation::Reference;
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::{conversation, partner};
@@ -34,10 +35,14 @@ fn chat_of(user: &str, timer: &Timer) -> Message {
     };
     let text = ChatText { tags, text: &timer.text, ..ChatText::default() }.to_string();
     let chat = Message::of(Kind::Chat, user).with_id(format!("timer-{}", hex::encode(&hash[..8])));
-    Message {
+    let chat = Message {
         session: Some(TIMER_SESSION.into()),
         content: text.as_str().into(),
         ..chat.in_room(room_id)
+    };
+    match &timer.quote {
+        Some(quote) => quote.attach(chat),
+        None => chat,
     }
 }
 
@@ -100,7 +105,8 @@ impl MarkEditor<'_> {
         let Message { sender_id: user, room_id, .. } = entry;
         let is_owed = is_fired(entry) && !is_reminder(entry) && self.people.has_account(user);
         let Some(refusal) = refusal.filter(|_| is_owed) else { return };
-        let mut timer = self.due_reminder(entry, entry.content.text().into());
+        let mut timer = self.due_reminder(entry, ChatText::parse(entry.content.text()).text.into());
+        timer.quote = Reference::sent_in(entry.content.text()).and_then(Result::ok);
         timer.give_back(&self.place_for(user, room_id), &refusal.of(entry).to_string());
         self.marks.add_timer(user, timer);
     }
@@ -108,7 +114,8 @@ impl MarkEditor<'_> {
     /// Reminds the owner of the timer that has sent `entry` of the accounts that its mentions have missed.
     fn report_missed(&mut self, entry: &Message) {
         let Message { sender_id: user, room_id, .. } = entry;
-        let missed = self.rights().reach(user, room_id, entry.content.text()).missed;
+        let missed =
+            self.rights().reach(user, room_id, ChatText::parse(entry.content.text()).text).missed;
         // Which words are unknown depends on the tables of Unicode, which the replicated state must not.
         let of_accounts = missed.iter().filter(|missed| !missed.users.is_empty());
         let lines: Vec<String> = of_accounts.map(|missed| format!("- {missed}")).collect();

@@ -29,6 +29,7 @@ use crate::domain::content::import::{
     EMOJI_UPLOADER, Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit,
     Outline, PostKey, Readers, Runs, Survey,
 };
+use crate::domain::content::quotation::QUOTE_TAG;
 use crate::domain::content::{Role, Topic};
 use crate::domain::ids::{Name, partners};
 use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
@@ -121,6 +122,12 @@ fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
     format!("{source}-{ms}.{rank}.{part}")
 }
 
+/// The fingerprint by which a quotation names that message.
+#[cfg(feature = "import")]
+pub(crate) fn fingerprint_of(source: &str, key: PostKey) -> u64 {
+    super::quotations::fingerprint(source, &id_of(source, key))
+}
+
 impl Imports {
     /// Makes sure that the root is in memory, if `entry` imports a reply.
     pub(super) fn prepare_import(&self, messages: &MessageStorage, entry: &Message) -> Read<()> {
@@ -135,10 +142,18 @@ impl Imports {
         messages: &MessageStorage,
         post: &ImportedPost,
     ) -> Read<Option<(&str, Index)>> {
-        let Some((key, room)) = post.root.zip(self.rooms.get(&post.room)) else {
-            return Ok(None);
-        };
-        let found = messages.find_at_time(&room.name, key.0, &id_of(&post.room, key))?;
+        post.root.map_or(Ok(None), |key| self.find(messages, &post.room, key))
+    }
+
+    /// The room and the index of the message with this `key` in the room `source`.
+    pub(crate) fn find(
+        &self,
+        messages: &MessageStorage,
+        source: &str,
+        key: PostKey,
+    ) -> Read<Option<(&str, Index)>> {
+        let Some(room) = self.rooms.get(source) else { return Ok(None) };
+        let found = messages.find_at_time(&room.name, key.0, &id_of(source, key))?;
         Ok(found.map(|index| (&*room.name, index)))
     }
 
@@ -285,6 +300,7 @@ impl Imports {
                 && editor.messages.list_pin(editor.people, &said.room_id, seq).is_ok(),
             edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
             reactions: post.reactions,
+            quote: post.quote.map(Box::new),
             imported: true,
             ..Details::default()
         };
@@ -432,7 +448,8 @@ fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> String {
     let files = (!files.is_empty()).then(|| format!("+roundtable/files={files}"));
     let in_room =
         root.filter(|_| post.in_room && now.has_rules(V0_4)).map(|_| ChatText::IN_ROOM.into());
-    let tags = &reply.into_iter().chain(in_room).chain(files).collect::<Vec<_>>().join(";");
+    let quote = post.quote.as_ref().map(|_| QUOTE_TAG.into());
+    let tags = &[reply, in_room, files, quote].into_iter().flatten().collect::<Vec<_>>().join(";");
     let kind = if post.action { TextKind::Action } else { TextKind::Words };
     ChatText { tags, kind, text: &post.text }.to_string()
 }

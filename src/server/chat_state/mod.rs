@@ -57,6 +57,7 @@ pub(crate) mod no_sites;
 mod overview;
 pub(crate) mod people;
 pub(crate) mod push;
+pub(crate) mod quotations;
 mod reach;
 mod refusals;
 mod released;

@@ -70,12 +70,24 @@ impl Sites {
         None
     }
 
+    pub(crate) fn stamp_at(&self, _room_id: &str, index: Index) -> Read<u64> {
+        Ok(index)
+    }
+
+    pub(crate) fn index_of(&self, _room_id: &str, stamp: u64) -> Read<Index> {
+        Ok(stamp)
+    }
+
     pub(crate) fn complete_link(&self, _: &str, _: Link, _: Index) -> Read<Option<Link>> {
         Ok(None)
     }
 }
 
 pub(super) fn needs_rules_0_6(_: &Sites, _: &Message) -> bool {
+    false
+}
+
+pub(super) fn is_quoting(_: &Message) -> bool {
     false
 }
 

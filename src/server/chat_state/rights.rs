@@ -183,6 +183,13 @@ impl<'a> Rights<'a> {
         self.is_reader(user, room_id) && !self.reads_as_admin(user, room_id)
     }
 
+    /// Whether `user` sees a quotation from `room_id` without joining that room.
+    pub(super) fn sees_quotations_of(self, user: &str, room_id: &str) -> bool {
+        self.reading(user, room_id) == Some(Reading::Ordinary)
+            && !Self::is_of_others(room_id, user)
+            && self.is_open_to(user, room_id)
+    }
+
     /// Whether `user` may know of `other`. A restricted guest knows the members of its rooms, and those who have written to it.
     pub(crate) fn may_know_user(self, user: &str, other: &str) -> bool {
         !self.people.is_restricted(user)

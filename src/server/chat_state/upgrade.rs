@@ -16,7 +16,7 @@
 //! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
 //!
 //! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
-//! [tokens from before 0.6](super::accounts::before_0_6).
+//! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations).
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};
 use super::imports::item_of;
@@ -28,6 +28,8 @@ use crate::domain::content::Registration;
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::membership::RoomChange;
+use crate::domain::content::quotation::Reference;
+use crate::domain::content::timer::TimerRequest;
 use crate::domain::content::{AccessChange, AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Kind, Message};
@@ -80,6 +82,7 @@ impl Overview<'_> {
                 || changes_members
                 || has_names()
                 || makes_token(entry)
+                || self.needs_rules_0_7(entry)
                 || self.needs_upgrade(entry))
     }
 
@@ -97,6 +100,18 @@ impl Overview<'_> {
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
                 entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
             }
+            _ => false,
+        }
+    }
+
+    /// Whether a `RULES_0_7` must precede `entry`, because that has a quotation.
+    pub(crate) fn needs_rules_0_7(self, entry: &Message) -> bool {
+        match entry.kind() {
+            _ if self.0.now.has_rules(V0_7) => false,
+            Kind::Chat => Reference::sent_in(entry.content.text()).is_some(),
+            Kind::Timer => entry.content.parse().as_ref().is_ok_and(TimerRequest::is_quoting),
+            Kind::Import => item_of(entry).is_some_and(|item| item.is_quoting()),
+            Kind::Site => super::sites::is_quoting(entry),
             _ => false,
         }
     }

@@ -90,13 +90,13 @@ impl Appender<'_> {
         } else {
             (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
         };
-        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE)).then(|| {
-            if state.prefers_rules_0_7() && all_run(RULES_0_7_SINCE) {
-                (Kind::Rules0_7, "0.7")
-            } else {
-                (Kind::Rules0_6, "0.6")
-            }
-        });
+        let needs_0_6 = state.needs_rules_0_6(entry);
+        let needs_0_7 = state.needs_rules_0_7(entry) || needs_0_6 && state.prefers_rules_0_7();
+        let latest = if needs_0_7 && all_run(RULES_0_7_SINCE) {
+            Some((Kind::Rules0_7, "0.7"))
+        } else {
+            (needs_0_6 && all_run(RULES_0_6_SINCE)).then_some((Kind::Rules0_6, "0.6"))
+        };
         let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
         let upgrades: Vec<_> = earlier
             .into_iter()

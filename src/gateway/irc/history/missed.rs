@@ -87,12 +87,12 @@ impl Session<'_> {
             return Lines::new();
         }
         if self.capabilities.has("server-time") {
-            return self.names.lines(&without_events(msg), self.capabilities);
+            return self.names.stored_lines(&without_events(msg), self.capabilities);
         }
         let msg = without_events(msg);
         let text = with_time(msg.content.text(), msg.timestamp.unwrap_or_default());
         let msg = Message { content: Content::Text(text), ..msg.into_owned() };
-        self.names.lines(&msg, self.capabilities)
+        self.names.stored_lines(&msg, self.capabilities)
     }
 }
 

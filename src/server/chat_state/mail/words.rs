@@ -8,6 +8,7 @@ use crate::domain::content::mail::{Mail, STOP_PATH};
 use crate::domain::ids::partner;
 use crate::domain::{Key, Message};
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::Read;
 use crate::visible::visible;
 
@@ -27,13 +28,15 @@ impl Overview<'_> {
             Purpose::Unread => self.unread_for_mail(user, letter.ms)?,
             _ => Vec::new(),
         };
-        Ok(self.compose((user, letter), &unread, url, key))
+        let unread: Read<Vec<String>> =
+            unread.iter().map(|msg| self.quote(user, msg, url)).collect();
+        Ok(self.compose((user, letter), &unread?, url, key))
     }
 
     fn compose(
         self,
         (user, letter): (&str, &Letter),
-        unread: &[Message],
+        unread: &[String],
         url: &str,
         key: Option<&Key>,
     ) -> Option<Mail> {
@@ -85,7 +88,7 @@ impl Overview<'_> {
                 };
                 let (page, secret) = (url.trim_end_matches('/'), mailbox.stop_token()?.reveal());
                 let stop = stop_url.insert(format!("{page}{STOP_PATH}{user}/{secret}"));
-                let quotes: String = unread.iter().map(|it| self.quote(it, url)).collect();
+                let quotes = unread.concat();
                 (
                     format!("{count} at {team}"),
                     format!("{quotes}This link ends these mails:\n{stop}\n"),
@@ -97,7 +100,7 @@ impl Overview<'_> {
         Some(Mail { id, ms: letter.ms, team, to, subject, body, stop_url })
     }
 
-    fn quote(self, msg: &Message, url: &str) -> String {
+    fn quote(self, user: &str, msg: &Message, url: &str) -> Read<String> {
         let told = self.notification(msg, msg.seq.unwrap_or_default(), true);
         let title = if told.title.is_empty() { &told.room_id } else { &told.title };
         let place =
@@ -107,8 +110,11 @@ impl Overview<'_> {
         } else {
             format!("In {place}, {} wrote:\n", one_line(&told.by))
         };
+        if let Some(quoted) = Quotations(self.0).summary_for(user, msg)? {
+            _ = writeln!(quote, "> > {}", one_line(&quoted));
+        }
         let text = if told.text.is_empty() { "(a file)" } else { &told.text };
         text.lines().for_each(|it| _ = writeln!(quote, "> {}", one_line(it)));
-        format!("{quote}{url}#{}/{}\n\n", told.room_id, told.index)
+        Ok(format!("{quote}{url}#{}/{}\n\n", told.room_id, told.index))
     }
 }

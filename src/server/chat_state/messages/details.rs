@@ -10,6 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
+use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
 /// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
@@ -61,6 +62,9 @@ pub(crate) struct Details {
     pub(crate) reactions: Vec<Reaction>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<SharedFile>,
+    /// The message that it quotes. No UPDATE has this field, because a reference names a room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quote: Option<Box<Reference>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) imported: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -127,6 +131,7 @@ impl Details {
             edited_ms: None,
             reactions: Vec::new(),
             files: Vec::new(),
+            quote: None,
             pinned: false,
             grouped: Vec::new(),
             ..self

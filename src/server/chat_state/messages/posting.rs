@@ -2,10 +2,11 @@
 
 use super::details::Details;
 use crate::domain::content::TopicChange;
+use crate::domain::content::quotation::Reference;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::V0_3;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
 use crate::server::chat_state::{Effect, MessageEditor};
 
 impl MessageEditor<'_> {
@@ -14,6 +15,10 @@ impl MessageEditor<'_> {
         if let Err(denial) = self.rights().check_writing(id, &entry.sender_id, &entry.room_id) {
             return Effect::Refused(denial);
         }
+        let detached = self.now.has_rules(V0_7).then(|| Reference::detach(entry)).flatten();
+        let (shown, quote) =
+            detached.map(|(chat, quote)| (Entry::from(chat), quote.into())).unzip();
+        let entry = shown.as_ref().unwrap_or(entry);
         let has_details = self.now.has_rules(V0_3);
         let files =
             match has_details.then(|| self.files.attach(self.people, entry, seq)).transpose() {
@@ -27,6 +32,7 @@ impl MessageEditor<'_> {
             thread: thread.as_ref().map(|it| it.root),
             in_room,
             files,
+            quote,
             grouped: self.people.grouped_in(entry),
             ..Details::default()
         };

@@ -17,17 +17,22 @@ impl MessageStorage {
         Ok(self.find(room_id, Key::Index(seq))?.pop())
     }
 
+    /// The indexes of the messages and tombstones with the time `ms`, in order.
+    pub(crate) fn indexes_at(&self, room_id: &str, ms: u64) -> Read<Vec<Index>> {
+        self.ask(room_id, |room| room.indexes_at(ms))
+    }
+
     /// The moment of the message or tombstone at the index `seq`.
     pub(crate) fn moment_of(&self, room_id: &str, seq: Index) -> Read<Option<Moment>> {
         let found = self.find(room_id, Key::WithoutText(seq))?.pop();
         let Some(ms) = found.and_then(|said| said.timestamp) else { return Ok(None) };
-        let same_time = self.ask(room_id, |room| room.indexes_at(ms))?;
+        let same_time = self.indexes_at(room_id, ms)?;
         Ok(Some(Moment(ms, same_time.partition_point(|index| *index < seq) as u64)))
     }
 
     /// The index of the message or tombstone with this moment.
     pub(crate) fn index_at(&self, room_id: &str, Moment(ms, rank): Moment) -> Read<Option<Index>> {
-        Ok(self.ask(room_id, |room| room.indexes_at(ms))?.get(rank as usize).copied())
+        Ok(self.indexes_at(room_id, ms)?.get(rank as usize).copied())
     }
 
     /// Whether `room_id` has or had messages.

@@ -13,6 +13,7 @@ use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::{Entry, Kind};
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 
 /// The most epochs of a sender that are remembered for a subject.
@@ -86,14 +87,18 @@ impl Intake {
 impl ReplicatedStorage {
     /// Judges the entry of another site, unless it is a repeat.
     pub(super) fn take_request(&mut self, request: RemoteRequest) {
-        let RemoteRequest { from, subject, number, seen, entry, is_firm, .. } = &request;
+        let RemoteRequest { from, subject, number, seen, entry, is_firm, quote, .. } = &request;
         if self.sites.intake.outcome(from, subject, *number).is_some()
             || !self.sites.is_in_charge(subject)
             || self.sites.standing == Standing::Removed
         {
             return;
         }
-        let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry.clone()));
+        let entry = match quote {
+            Some(quote) if self.now.has_rules(V0_7) => quote.attach(entry.clone()),
+            _ => entry.clone(),
+        };
+        let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
         let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject))) {
             Effect::Refused(Denial::Overtaken)
         } else {

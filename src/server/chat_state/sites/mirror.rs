@@ -13,7 +13,7 @@ use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -117,7 +117,8 @@ impl Mirror<'_> {
         details: Details,
         marks: RowMarks,
     ) -> Details {
-        let RowMarks { edited_ms, mut reactions, pinned, grouped } = marks;
+        let RowMarks { edited_ms, mut reactions, pinned, grouped, quote } = marks;
+        let quote = details.quote.or(quote).filter(|_| self.now.has_rules(V0_7));
         reactions.retain_mut(|reaction| {
             reaction
                 .by
@@ -128,7 +129,7 @@ impl Mirror<'_> {
         if pinned {
             self.messages.copy_pin(room_id, index);
         }
-        Details { grouped, edited_ms, reactions, pinned, ..details }
+        Details { grouped, edited_ms, reactions, quote, pinned, ..details }
     }
 
     pub(super) fn mirror_change(

@@ -38,10 +38,10 @@ use self::directory::{Directory, Record, Subject};
 use self::epochs::Epochs;
 use self::intake::Intake;
 use self::outbox::{Outbox, RemoteRequest};
-use self::parcel::Parcel;
+use self::parcel::{Mark, Parcel};
 use self::readings::Readings;
 use self::references::FileCopy;
-use self::rows::Row;
+use self::rows::{Body, Row};
 use self::standing::{Standing, Turn};
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion;
@@ -194,6 +194,19 @@ pub(super) fn needs_rules_0_6(sites: &Sites, entry: &Message) -> bool {
         Some(Change::Turn(Turn::CaughtUp)) => !sites.unreachable.is_empty(),
         Some(Change::Parcel(parcel)) => !parcel.retentions.is_empty(),
         change => matches!(change, Some(Change::Turn(Turn::Rejoin { .. }))),
+    }
+}
+
+/// Whether the SITE `entry` brings a quotation.
+pub(super) fn is_quoting(entry: &Message) -> bool {
+    let in_row = |row: &Row| matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some());
+    let in_mark = |mark: &Mark| matches!(mark, Mark::Timer(timer) if timer.quote.is_some());
+    match Change::of(entry) {
+        Some(Change::Row(_, row)) => in_row(&row),
+        Some(Change::Adopt(_, stray)) => in_row(&stray.row),
+        Some(Change::Request(request)) => request.quote.is_some(),
+        Some(Change::Parcel(parcel)) => parcel.marks.iter().any(|(_, mark)| in_mark(mark)),
+        _ => false,
     }
 }
 

@@ -19,6 +19,7 @@ use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::membership::RoomChange;
+use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Entry, Kind, Message};
 use crate::server::chat_state::files::HELD;
@@ -68,6 +69,9 @@ pub(crate) struct RemoteRequest {
     pub(crate) about: Option<Identity>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_firm: bool,
+    /// What a CHAT quotes. A home of version 0.6 would show a reference in `entry` to all readers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) quote: Option<Reference>,
 }
 
 impl Outbox {
@@ -130,6 +134,8 @@ impl Stamps<'_> {
                 entry.kind(),
                 Kind::Topic | Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room | Kind::Account
             );
+        let (shown, quote) = Reference::detach(entry).unzip();
+        let sent = shown.unwrap_or_else(|| Message::clone(entry));
         Ok(RemoteRequest {
             from: self.sites.directory.own.clone(),
             subject: subject.clone(),
@@ -143,7 +149,8 @@ impl Stamps<'_> {
             is_firm: self.sites.outbox.firm.contains_key(&number),
             target: self.stamp_named_by(entry)?,
             files: self.files.uploads_of(self.people, entry),
-            entry: Message { seq: None, term: None, position: None, ..Message::clone(entry) },
+            entry: Message { seq: None, term: None, position: None, ..sent },
+            quote,
         })
     }
 

@@ -14,6 +14,7 @@ use crate::server::chat_state::marks::Followed;
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
@@ -196,7 +197,8 @@ impl MarkEditor<'_> {
                 {
                     own.followed.insert(room_id, it);
                 }
-                Mark::Timer(it) => timers.push(it),
+                Mark::Timer(timer) if self.now.has_rules(V0_7) => timers.push(timer),
+                Mark::Timer(timer) => timers.push(Timer { quote: None, ..timer }),
                 Mark::Saved(index @ 1..) => _ = own.saved.insert(index, room_id),
                 Mark::Inbox(item) if item.index > 0 => own.inbox.push(item),
                 _ => {}

@@ -179,7 +179,7 @@ impl Router<'_> {
                 Route::Local
             }
             T::Certificate | T::Enrol | T::Mail | T::Settings => Route::Local,
-            T::Rules0_6 | T::Rules0_7 => Route::Local,
+            T::Rules0_6 | T::Rules0_7 | T::Quotation => Route::Local,
             // Never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
                 Route::Local

@@ -9,6 +9,7 @@ use super::directory::Class;
 use super::references::FileCopy;
 use super::views::Stamps;
 use super::{Sites, Stamp};
+use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message};
@@ -65,11 +66,13 @@ pub(crate) struct RowMarks {
     pub(super) pinned: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) grouped: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) quote: Option<Box<Reference>>,
 }
 
 impl From<Details> for RowMarks {
-    fn from(Details { edited_ms, reactions, pinned, grouped, .. }: Details) -> Self {
-        Self { edited_ms, reactions, pinned, grouped }
+    fn from(Details { edited_ms, reactions, pinned, grouped, quote, .. }: Details) -> Self {
+        Self { edited_ms, reactions, pinned, grouped, quote }
     }
 }
 

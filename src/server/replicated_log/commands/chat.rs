@@ -3,13 +3,16 @@
 use std::borrow::Cow;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
+use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
+use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
 use crate::server::chat_state::Effect;
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::upgrade::RulesVersion::V0_3;
+use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -21,6 +24,10 @@ pub(super) const HANDLER: Handler = Handler { append, is_certain: true, tell, ..
 fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
     if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
         entry.to_mut().content = Content::Text(plain);
+    }
+    // Under earlier rules, all readers would get the reference.
+    if let Some((shown, _)) = Reference::detach(entry).filter(|_| !engine.takes_quotations()) {
+        *entry = Cow::Owned(shown);
     }
     !engine.storage.people.has_stored(entry)
 }
@@ -35,6 +42,19 @@ pub(super) fn without_needless_marks(engine: &LogEngine, text: &str) -> Option<S
 }
 
 impl LogEngine {
+    /// Whether all servers can store a quotation.
+    pub(crate) fn takes_quotations(&self) -> bool {
+        self.storage.now.has_rules(V0_7) || self.log.member_before(RULES_0_7_SINCE).is_none()
+    }
+
+    /// Refuses `msg`, which has a quotation, unless all servers can store that.
+    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), RequestError> {
+        if self.takes_quotations() {
+            return Ok(());
+        }
+        must_all_run(RULES_0_7_SINCE, &self.storage, &self.log, msg)
+    }
+
     /// Submits a client's CHAT. A message that was committed before is acknowledged at once.
     pub(crate) fn submit_chat(
         &mut self,
@@ -65,6 +85,10 @@ impl LogEngine {
         }
         self.may_forward(session, message_id)?;
         files::must_have_files(self, &entry, chat.text)?;
+        if let Some(reference) = Reference::sent_in(chat.text) {
+            reference.map_err(|reason| invalid(&entry, reason))?;
+            self.must_take_quotations(&entry)?;
+        }
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
             let found = self.storage.messages.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
@@ -128,6 +152,8 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         done.send_updates(engine, core, updates.unwrap_or_default());
     }
     if let Some(frames) = done.frames_for_room(engine, core) {
-        frames.push(|out| push_entry(entry, Some(engine.storage.log_time_ms()), out));
+        let detached = Reference::detach(entry);
+        let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
+        frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
     }
 }

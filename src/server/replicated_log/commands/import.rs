@@ -14,7 +14,7 @@ use std::ops::Bound::Unbounded;
 use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, account};
 use crate::domain::content::Profile;
 use crate::domain::content::home::TEAM_BYTES_MAX;
-use crate::domain::content::import::{Fact, Import, ImportItem, Readers, Survey};
+use crate::domain::content::import::{Fact, FoundPost, Import, ImportItem, Readers, Survey};
 use crate::domain::emoji::own_name;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -45,7 +45,14 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let session = &core.author_of(request)?;
     core.keep_operator(conn, session, step);
-    let Import { items, survey, access, after } = parse(msg)?;
+    let Import { items, survey, access, after, find } = parse(msg)?;
+    if let Some((source, key)) = find {
+        engine.must_be_current(&conn.to_string(), msg)?;
+        let found = engine.storage.imports.find(&engine.storage.messages, &source, key);
+        let index = found.map_err(|_| engine.blocks.wait(request))?.map(|(_, index)| index);
+        request.send(&core.ack(msg).with_content(&FoundPost { index }));
+        return Ok(());
+    }
     if survey {
         engine.must_be_current(&conn.to_string(), msg)?;
         request.reply(core, &survey_page(engine, core, access, after));
@@ -118,6 +125,9 @@ impl LogEngine {
         if items.iter().any(ImportItem::needs_migration) && !can_migrate(self) {
             return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.5"));
         }
+        if items.iter().any(ImportItem::is_quoting) {
+            self.must_take_quotations(msg)?;
+        }
         // An entry that needs a lost block would stop all later ones.
         if self.count_missing_blocks() > 0 {
             return Err(not_ready(&msg.message_id, "this server lacks old messages"));
@@ -176,6 +186,7 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
     let end = if later.is_empty() { Overview(storage).end_of_survey() } else { Survey::default() };
     Survey {
         migrated: can_migrate(engine),
+        quotations: engine.takes_quotations(),
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.limits.files.bytes_max),
         access,

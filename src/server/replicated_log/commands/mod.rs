@@ -146,6 +146,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Thread => &Handler { request: queries::thread::request, ..PLAIN },
         T::Rooms => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
         T::Inbox => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
+        T::Quotation => &Handler { request: queries::quotation::request, ..PLAIN },
         T::Marked => &Handler { request: queries::home::marked, ..PLAIN },
         T::Home => &Handler { request: queries::home::request, ..PLAIN },
         T::People => &Handler { request: queries::people::request, ..PLAIN },

@@ -14,6 +14,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     must_have_account(&engine.storage, request)?;
     let (asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
     asked.fault().map_or(Ok(()), |it| Err(invalid(msg, &it)))?;
+    if asked.is_quoting() {
+        engine.must_take_quotations(msg)?;
+    }
     let mut entry = request.entry(&asked);
     match asked {
         TimerRequest::List => {

@@ -23,6 +23,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let Request { conn, session, user, msg, step } = request;
     let (HomeRequest { thread, link, emoji }, storage) = (parse(msg)?, &engine.storage);
     let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
+    home.has_quotations = engine.takes_quotations();
     if emoji {
         home.emoji = storage.files.emoji().map(|(name, file)| (name.clone(), file)).collect();
     }

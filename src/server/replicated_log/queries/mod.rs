@@ -22,6 +22,7 @@ pub(super) mod home;
 pub(super) mod names;
 pub(super) mod people;
 mod private;
+pub(super) mod quotation;
 mod reach;
 pub(super) mod replay;
 pub(super) mod resume;

@@ -1,0 +1,38 @@
+//! The line that says what a message quotes.
+//!
+//! That line depends on the reader's rights, so the session must ask the server. Its thread waits for a line of the client. So a new
+//! message is followed by a PING that names the message, and the client's PONG causes the question.
+
+use super::reply::Reply;
+use super::session::{Halt, Session};
+use crate::domain::content::quotation::{Quotation, QuotationRequest, is_quoting};
+use crate::domain::{ChatText, Kind, Message, TextKind};
+
+const PING_PREFIX: &str = "QUOTATION/";
+
+/// The PING that follows `chat`, if that quotes a message.
+pub(super) fn ping_after(chat: &Message) -> Option<Reply> {
+    let index = chat.seq.filter(|_| is_quoting(chat.content.text()))?;
+    Some(Reply::new(format_args!("PING :{PING_PREFIX}{}/{index}/{}", chat.room_id, chat.sender_id)))
+}
+
+/// The CHAT that the `token` of such a PING names, without its content.
+pub(super) fn chat_named_by(token: &str) -> Option<Message> {
+    let (room_id, rest) = token.strip_prefix(PING_PREFIX)?.split_once('/')?;
+    let (index, sender) = rest.split_once('/')?;
+    Some(Message { seq: index.parse().ok(), ..Message::of(Kind::Chat, sender).in_room(room_id) })
+}
+
+impl Session<'_> {
+    /// The lines that say what `chat` quotes.
+    pub(super) fn quotation_lines(&mut self, chat: &Message) -> Result<Vec<Reply>, Halt> {
+        let index = chat.seq.unwrap_or_default();
+        let answer = self.ask(QuotationRequest::quoted_by(&chat.room_id, index))?.ok();
+        let quotation = answer.and_then(|(answer, _)| answer.content.parse::<Quotation>().ok());
+        let Some(summary) = quotation.unwrap_or_default().summary() else { return Ok(Vec::new()) };
+        let (tags, text) = (&format!("+draft/reply={index}"), &format!("[quotes] {summary}"));
+        let content = ChatText { tags, kind: TextKind::Notice, text }.to_string();
+        let notice = Message { content: content.as_str().into(), ..chat.clone() };
+        Ok(self.names.chat(&notice, self.capabilities, false))
+    }
+}
