@@ -118,6 +118,11 @@ mod simulated {
         finds("OpenLists", "--on raft", "directory shows too much");
         finds("OpenExport", "--on raft", "export shows too much");
         finds("OpenQuotation", "--on raft --seed 2", "quotation shows too much");
+        story_shows(
+            "quoted_message_returns_to_its_home",
+            "OpenReference",
+            "quotation shows too much",
+        );
         finds("OpenEvents", "--on raft --seed 2", "events shows too much");
     }
 

@@ -79,6 +79,8 @@ pub(crate) struct Message {
     pub(crate) mentions: Option<Name>,
     /// The first message of its thread.
     pub(crate) root: Option<Number>,
+    /// The message that it quotes, and the place of that message.
+    pub(crate) quotes: Option<(Number, Place)>,
     pub(crate) has_file: bool,
     pub(crate) is_pinned: bool,
     pub(crate) reactions: BTreeSet<Name>,

@@ -81,7 +81,10 @@ impl Sort {
             Self::Event(E::Cut | E::Resume) => (12, false),
             Self::Event(E::Heal | E::Wait | E::BackUp | E::EndTrial) => (4, false),
             Self::Deed(verb)
-                if ASIDE.contains(&verb) || WOVEN.contains(&verb) || MAIL.contains(&verb) =>
+                if ASIDE.contains(&verb)
+                    || WOVEN.contains(&verb)
+                    || MAIL.contains(&verb)
+                    || verb == Verb::Quote =>
             {
                 (0, false)
             }
@@ -165,7 +168,42 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
         }
     }
     generator.add_mail(&mut actions);
+    if focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(Verb::Quote).name()) {
+        add_quotations(&mut actions, stage, &mut stream(seed, "quotations", 0));
+    }
     Story { stage, seed, actions }
+}
+
+/// Lets half of the posts quote an earlier message, mostly of another place. A seed keeps the rest of its history.
+fn add_quotations(actions: &mut [Action], stage: Stage, rng: &mut Rng) {
+    let mut situation = Situation::new(stage);
+    for action in actions {
+        if let Action::Deed(who, Deed::Post(place, new)) = action
+            && rng.bool()
+        {
+            let chat = &situation.chat;
+            let readable = chat.messages.iter().filter(|(_, old)| chat.is_told(who, &old.place));
+            let readable = readable.filter(|(_, old)| old.place != *place || rng.u8(..4) == 0);
+            let candidates: Vec<_> = readable.collect();
+            if let Some((old, _)) = rng.choice(candidates) {
+                *action = Action::Deed(who.clone(), Deed::Quote(place.clone(), *new, *old));
+            }
+        }
+        follow(&mut situation, action);
+    }
+}
+
+/// Applies `action`, unless the model refuses it.
+fn follow(situation: &mut Situation, action: &Action) {
+    match action {
+        Action::Event(event) => situation.apply(event),
+        Action::Deed(who, deed)
+            if matches!(situation.chat.allows(who, deed), Verdict::Allowed | Verdict::Either) =>
+        {
+            situation.chat.apply(who, deed)
+        }
+        Action::Deed(..) | Action::Theft(_) => {}
+    }
 }
 
 /// Adds changes of settings where they are most at risk: during a fault, and before a backup or a restore.
@@ -210,18 +248,7 @@ impl Generator {
     fn weave(&mut self, actions: Vec<Action>) -> Vec<Action> {
         let mut all = Vec::new();
         for (number, action) in (1..).zip(actions) {
-            match &action {
-                Action::Event(event) => self.situation.apply(event),
-                Action::Deed(who, deed)
-                    if matches!(
-                        self.situation.chat.allows(who, deed),
-                        Verdict::Allowed | Verdict::Either
-                    ) =>
-                {
-                    self.situation.chat.apply(who, deed);
-                }
-                Action::Deed(..) | Action::Theft(_) => {}
-            }
+            follow(&mut self.situation, &action);
             let is_free = !matches!(&action, Action::Deed(_, it) if it.new_message().is_some());
             all.push(action);
             if is_free && self.rng.bool() {
@@ -289,6 +316,7 @@ impl Generator {
             Verb::PostByTitle => Deed::PostByTitle(room, new),
             Verb::Mention => Deed::Mention(room, new, whom),
             Verb::Upload => Deed::Upload(place, new),
+            Verb::Quote => Deed::Quote(place, new, old?),
             Verb::Reply => Deed::Reply(old?, new),
             Verb::Edit => Deed::Edit(old?, new),
             Verb::Delete => Deed::Delete(old?),

@@ -151,9 +151,37 @@ impl Look {
         Ok(())
     }
 
+    /// Asks what each quoting message in a person's histories quotes.
+    fn add_references(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
+        self.ways.insert(Way::Reference);
+        for (name, view) in &mut self.views {
+            let site = clients.sessions[name].site();
+            let mut asked = Vec::new();
+            for number in view.order.values().flatten() {
+                if chat.messages.get(number).is_some_and(|message| message.quotes.is_some()) {
+                    let known = &clients.known[&(site, *number)];
+                    let content = json!({"quoted_by": known["seq"]});
+                    let request = frame("QUOTATION", text(&known["room_id"]), content);
+                    asked.push((*number, clients.send(name, request)));
+                }
+            }
+            for (number, ticket) in asked {
+                let answer = clients.answer(&ticket)?.frame["content"].take();
+                for quoted in each(&answer["quoted"]) {
+                    view.add_message(Way::Quotation, &quoted["message"]);
+                }
+                let seen =
+                    read_chat(&answer["quoted"][0]["message"]).map_or(answer, |(_, seen)| seen);
+                view.items.insert((Way::Reference, format!("m{number}")), seen);
+            }
+        }
+        Ok(())
+    }
+
     /// Adds the ways that take long: quotations, the export of each account, its way to log in, the HTTP API, and each file and emoji.
     pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
         self.add_quotations(clients)?;
+        self.add_references(clients, chat)?;
         if !self.ways.contains(&Way::Events) {
             self.add_events(clients, chat)?;
         }

@@ -121,6 +121,7 @@ impl Player {
                 .map_or(Some(Value::Null), |number| it.clients.known.get(&(site, number)).cloned())
         };
         if target(self).is_none()
+            || matches!(deed, Deed::Quote(..))
             || self.situation.is_whole()
                 && (!deed.is_talk() || !self.backlog.commutes_with(&attempt))
         {
@@ -129,6 +130,7 @@ impl Player {
         let Some(target) = target(self).filter(|_| self.backlog.commutes_with(&attempt)) else {
             return Ok(());
         };
+        let Some(target) = self.with_reference(who, deed, target)? else { return Ok(()) };
         if !self.forks.iter().all(|it| it.permits(&self.situation.chat, who, deed)) {
             return Ok(());
         }
@@ -142,6 +144,17 @@ impl Player {
             self.await_links()?;
         }
         if deed.is_talk() && !matches!(deed, Deed::FireTimer(..)) { Ok(()) } else { self.look() }
+    }
+
+    /// For a quotation, this replaces `target` by the answer with its reference. `None` if a site that is cut off has no reference.
+    fn with_reference(&mut self, who: &str, deed: &Deed, target: Value) -> Checked<Option<Value>> {
+        if !matches!(deed, Deed::Quote(..)) {
+            return Ok(Some(target));
+        }
+        let question =
+            frame("QUOTATION", text(&target["room_id"]), json!({"message": target["seq"]}));
+        let answer = self.clients.insist(who, &question)?.frame["content"].take();
+        Ok((answer["reference"].is_string() || self.situation.is_whole()).then_some(answer))
     }
 
     fn submit(&mut self, attempt: Attempt, target: &Value) -> Checked {

@@ -33,7 +33,7 @@ pub(super) fn address<'a>(chat: &'a Chat, deed: &'a Deed) -> &'a str {
     }
 }
 
-/// The frame for `deed`. `target` is the CHAT of the message that it is about.
+/// The frame for `deed`. `target` is the CHAT of the message that it is about, or for a quotation the answer to QUOTATION.
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
     let (index, text) = (&target["seq"], |new: &usize| chat.message_of(who, deed).text(*new));
     let (kind, content) = match deed {
@@ -42,6 +42,10 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::Mention(_, new, _)
         | Deed::MentionGroup(_, new)
         | Deed::Upload(_, new) => ("CHAT", text(new).into()),
+        Deed::Quote(_, new, _) => {
+            let reference = target["reference"].as_str().unwrap_or_default();
+            ("CHAT", format!("\u{1}TAGS +roundtable/quote={reference}\u{1}{}", text(new)).into())
+        }
         Deed::Reply(_, new) => {
             ("CHAT", format!("\u{1}TAGS +draft/reply={index}\u{1}{}", text(new)).into())
         }

@@ -99,6 +99,12 @@ impl Screen {
 
     pub(super) fn show(&mut self, told: &Value) -> Checked {
         let (room, content) = (text(&told["room_id"]), &told["content"]);
+        let mut contents = each(&content["messages"])
+            .map(|chat| &chat["content"])
+            .chain([content, &content["text"]]);
+        if contents.any(|content| text(content).contains("/quote=")) {
+            return Err(Finding::new("reference in a text", format!("{} gets {told}", self.name)));
+        }
         if told["type"] == "ACK" {
             self.closed.remove(text(&told["message_id"]));
         }

@@ -16,6 +16,8 @@ pub(crate) enum Deed {
     PostByTitle(Place, Number),
     Mention(Place, Number, Name),
     Upload(Place, Number),
+    /// The place, the new message, and the quoted one.
+    Quote(Place, Number, Number),
     /// The root, and the new message.
     Reply(Number, Number),
     /// The message, and its new version.
@@ -62,6 +64,7 @@ impl Deed {
             Reply(it, _) | Edit(it, _) | Delete(it) | React(it, _) | Pin(it, _) | Save(it, _) => {
                 Some(*it)
             }
+            Self::Quote(.., quoted) => Some(*quoted),
             _ => None,
         }
     }
@@ -75,6 +78,7 @@ impl Deed {
             | Mention(_, it, _)
             | Upload(_, it)
             | Reply(_, it)
+            | Self::Quote(_, it, _)
             | Self::FireTimer(_, it)
             | Self::MentionGroup(_, it) => Some(*it),
             _ => None,
@@ -106,6 +110,7 @@ impl Deed {
             | Self::PostByTitle(it, _)
             | Self::Mention(it, ..)
             | Self::Upload(it, _)
+            | Self::Quote(it, ..)
             | Self::MarkRead(it)
             | Self::SetTimer(it, _)
             | Self::MentionGroup(it, _)
@@ -148,6 +153,7 @@ impl fmt::Display for Deed {
             Self::PostByTitle(room, new) => write!(f, "posts m{new} to the title of {room}"),
             Self::Mention(room, new, whom) => write!(f, "posts m{new} with @{whom} in {room}"),
             Self::Upload(place, new) => write!(f, "posts m{new} with a file in {place}"),
+            Self::Quote(place, new, old) => write!(f, "quotes m{old} with m{new} in {place}"),
             Self::Reply(root, new) => write!(f, "replies to m{root} with m{new}"),
             Self::Edit(it, version) => write!(f, "edits m{it} to v{version}"),
             Self::Delete(it) => write!(f, "deletes m{it}"),

@@ -59,6 +59,9 @@ impl Chat {
             Deed::PostByTitle(room, _) => self.rooms.get(room).is_some_and(|it| it.title != *room),
             Deed::Reply(root, _) => self.messages.get(root).is_some_and(|it| it.root.is_none()),
             Deed::CancelTimer(it) | Deed::FireTimer(it, _) => self.is_waiting(*it),
+            Deed::Quote(.., old) => {
+                self.messages.get(old).is_some_and(|quoted| self.is_told(who, &quoted.place))
+            }
             Deed::SetGroup(members) => members.iter().all(|it| exists(it)),
             Deed::Uninvite(room, _) => self.is_private(room),
             Deed::Promote(room, whom, _) => self.member(whom, room).is_some(),
@@ -191,7 +194,11 @@ impl Chat {
                 .whom()
                 .cloned()
                 .or(matches!(deed, Deed::MentionGroup(..)).then(|| GROUP.into())),
-            root: deed.target(),
+            root: deed.target().filter(|_| matches!(deed, Deed::Reply(..))),
+            quotes: match deed {
+                Deed::Quote(.., old) => Some((*old, self.messages[old].place.clone())),
+                _ => None,
+            },
             has_file: matches!(deed, Deed::Upload(..)),
             ..Message::default()
         }

@@ -38,6 +38,8 @@ pub(crate) enum Way {
     Emoji,
     /// What the page draws in place of a link to a message.
     Quotation,
+    /// What a message quotes.
+    Reference,
     /// The events of rooms that a bot lists.
     Events,
     /// The events of a bot that lists none, as in Socket Mode.
@@ -129,6 +131,20 @@ impl Chat {
         sight
     }
 
+    /// What `who` gets for a quotation of the message `number` in `source`. An outsider gets one word, and nothing else.
+    fn quoted(&self, who: &str, number: Number, source: &str) -> (Way, Promise, Value) {
+        let only = |state: &str| json!({"quoted": [{"state": state}]});
+        let shown = match self.messages.get(&number) {
+            _ if !self.reads(who, source) => only("hidden"),
+            Some(old) => json!({"in": source, "by": old.by, "text": old.text(number)}),
+            None => only("gone"),
+        };
+        // An admin sees the private room of others only during a visit. An import does not bring a place without messages.
+        let is_certain = self.reads(who, source) == self.is_told(who, source)
+            && self.messages.values().any(|message| message.place == source);
+        (Way::Reference, must_if(is_certain), shown)
+    }
+
     /// The ways by which `who` gets a message.
     fn ways_to(&self, who: &str, number: Number, message: &Message) -> Vec<(Way, Promise, Value)> {
         let (person, place) = (&self.people[who], &message.place);
@@ -148,6 +164,7 @@ impl Chat {
         ways.push((Way::History, Promise::Must, whole));
         ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));
         ways.push((Way::Slack, must_if(message.root.is_none()), Value::Null));
+        ways.extend(message.quotes.iter().map(|(old, source)| self.quoted(who, *old, source)));
         // A reply may be told to those who follow its thread.
         let told = person.inbox.get(&number).copied().or(message.root.map(|_| Promise::May));
         let is_member = self.rooms.get(place).is_none_or(|room| room.members.contains_key(who));

@@ -29,6 +29,7 @@ enum Cover {
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::MentionGroup])),
+    (&[K::Quotation], Deeds(&[V::Quote])),
     (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
     (&[K::Edit], Deeds(&[V::Edit])),
     (&[K::Delete], Deeds(&[V::Delete])),
