@@ -5,17 +5,24 @@
 //!   > quote   - item   * item   # Heading   ``` … ```                              at its beginning
 //! ```
 
+pub(super) mod blocks;
+
 use std::iter::Peekable;
 use std::ops::Range;
 use std::vec::IntoIter;
 
+use self::blocks::{count_ones, item, list_item, quote, quoted_code, unquoted};
 use crate::domain::formatting::{BOLD, ITALIC, STRUCK_OUT, UNDERLINE};
-use crate::domain::markup::{Atom, AtomKind, MASK, Role, atoms, heading, is_pasted, marks, masked};
+use crate::domain::markup::{
+    Atom, AtomKind, Role, displayed_atoms, heading, is_pasted, marks, masked,
+};
 
 /// Turns the look of code on, and then off.
 pub(super) const CODE: char = '\u{11}';
 /// The page puts this space without a width beside a mark that would not count there, as in the middle of a word.
 const SEPARATOR: char = '\u{200b}';
+/// Stands for the mark of a quote.
+const BAR: &str = "▎ ";
 /// A longer text is shown as it was written.
 const TEXT_BYTES_MAX: usize = 16 * 1024;
 
@@ -24,16 +31,16 @@ pub(crate) fn with_codes(text: &str) -> String {
     if text.len() > TEXT_BYTES_MAX {
         return text.into();
     }
-    let (mut writer, masked) = Writer::of(text);
+    let text = counted(text);
+    let (mut writer, masked) = Writer::of(&text);
     let (mut start, is_prose) = (0, !is_pasted(&masked));
     for line in masked.split('\n') {
-        let mut rest = line;
-        while let Some(quoted) = quote(rest) {
-            writer.out.push_str("▎ ");
-            rest = quoted;
-        }
-        let is_block =
-            |it: &&str| quote(it).is_some() || is_prose && heading(it).or(item(it)).is_some();
+        let (depth, mut rest) = unquoted(line);
+        writer.depth = depth;
+        writer.out.push_str(&BAR.repeat(depth));
+        let is_block = |it: &&str| {
+            quote(it).is_some() || is_prose && (heading(it).is_some() || list_item(it).is_some())
+        };
         let title = heading(rest).filter(|_| is_prose);
         if let Some(words) = item(rest).filter(|_| is_prose) {
             writer.out.extend([&rest[..rest.len() - rest.trim_start_matches(' ').len()], "• "]);
@@ -51,34 +58,43 @@ pub(crate) fn with_codes(text: &str) -> String {
     writer.out
 }
 
-/// What `line` quotes. `>5` and `>>>` quote nothing.
-pub(super) fn quote(line: &str) -> Option<&str> {
-    let rest =
-        line.trim_start_matches(' ').strip_prefix('>').filter(|_| !line.starts_with("    "))?;
-    let is_words = rest.chars().next().is_none_or(|c| c.is_alphabetic() || c == MASK);
-    rest.strip_prefix(' ').or((is_words || rest.starts_with("> ")).then_some(rest))
-}
-
-/// The text of the item that `line` is. `* * * * *` is a line of cron.
-pub(super) fn item(line: &str) -> Option<&str> {
-    let (sign, words) = line.trim_start_matches(' ').split_once(' ')?;
-    let is_row = ["* ", "- ", "*/"].iter().any(|it| words.starts_with(it));
-    (["-", "*"].contains(&sign) && !is_row && !words.trim().is_empty()).then_some(words)
+/// `text` with the numbers that readers see in its lists.
+fn counted(text: &str) -> String {
+    let masked = masked(text, &displayed_atoms(text, |_| false));
+    if text.len() > TEXT_BYTES_MAX || is_pasted(&masked) {
+        return text.into();
+    }
+    let lines: Vec<_> = masked.split('\n').map(unquoted).collect();
+    let level = |&(depth, line): &(usize, &str)| list_item(line).map(|_| depth);
+    let (mut out, mut done) = (String::new(), 0);
+    for run in lines.chunk_by(|above, below| level(above) == level(below)) {
+        let mut items: Vec<_> = run.iter().filter_map(|(_, line)| list_item(line)).collect();
+        count_ones(&mut items);
+        for ((_, line), (indent, number, _)) in run.iter().zip(items) {
+            let Some(number) = number else { continue };
+            let start = line.as_ptr().addr() - masked.as_ptr().addr() + indent;
+            out.extend([&text[done..start], &number.to_string()]);
+            done = start + text[start..].bytes().take_while(u8::is_ascii_digit).count();
+        }
+    }
+    out + &text[done..]
 }
 
 /// Writes the parts of a text, in order.
 struct Writer<'a> {
     text: &'a str,
     atoms: Peekable<IntoIter<Atom>>,
+    /// The number of quotes around the current line.
+    depth: usize,
     out: String,
 }
 
 impl<'a> Writer<'a> {
     /// The writer of `text`, and the text with its atoms masked.
     fn of(text: &'a str) -> (Self, String) {
-        let atoms = atoms(text, |_| false);
+        let atoms = displayed_atoms(text, |_| false);
         let masked = masked(text, &atoms);
-        (Self { text, atoms: atoms.into_iter().peekable(), out: String::new() }, masked)
+        (Self { text, atoms: atoms.into_iter().peekable(), depth: 0, out: String::new() }, masked)
     }
 
     /// Writes the masked `line`, which begins at the byte `start`.
@@ -105,7 +121,11 @@ impl<'a> Writer<'a> {
             let words = &self.text[inner.clone()];
             let shown = match kind {
                 // The fences stay, because the word after the first may name a language, or be code.
-                AtomKind::Code if words.contains('\n') => format!("```{CODE}{words}{CODE}```"),
+                AtomKind::Code if words.contains('\n') => {
+                    let (opening, closing) =
+                        (&self.text[whole.start..inner.start], &self.text[inner.end..whole.end]);
+                    format!("{opening}{CODE}{}{CODE}{closing}", quoted_code(words, self.depth, BAR))
+                }
                 AtomKind::Code => format!("{CODE}{words}{CODE}"),
                 // The address is shown, too, so that no text hides where a link leads.
                 AtomKind::Link => {
@@ -137,7 +157,13 @@ pub(crate) fn check(text: &str) {
     let text = text.replace(crate::domain::formatting::is_code, "");
     let coded = with_codes(&text);
     let kept = |text: &str| text.replace(|c: char| !c.is_alphanumeric() && c != '\n', "");
-    assert_eq!(kept(&coded), kept(&text));
+    let counted = counted(&text);
+    assert_eq!(kept(&coded), kept(&counted));
+    for (typed, shown) in text.split('\n').zip(counted.split('\n')).filter(|(a, b)| a != b) {
+        let (before, after) = typed.split_once('1').expect("only the number 1 changes");
+        assert!(shown.starts_with(before) && shown.ends_with(after), "{shown:?}");
+    }
+    assert_eq!(counted.lines().count(), text.lines().count());
     for code in [BOLD, ITALIC, STRUCK_OUT, UNDERLINE, CODE] {
         assert!(coded.matches(code).count().is_multiple_of(2), "{coded:?}");
     }
@@ -198,8 +224,10 @@ mod tests {
 
     #[test]
     fn no_text_loses_a_letter_or_a_line() {
-        let parts =
-            ["*", "_", "~~", "`", "```", "[", "](", ")", "http://", "\\", " ", "\n", "a", "é"];
+        let parts = [
+            "*", "_", "~~", "`", "```", "[", "](", ")", "http://", "\\", " ", "\n", "a", "é",
+            "\n1. ", "\n> ", "]",
+        ];
         let mut random = fastrand::Rng::with_seed(47);
         for _ in 0..5000 {
             check(&(0..24).map(|_| parts[random.usize(..parts.len())]).collect::<String>());

@@ -10,7 +10,9 @@
 mod atoms;
 mod marks;
 
-pub(crate) use atoms::{Atom, AtomKind, atoms, atoms_with};
+#[cfg(feature = "web")]
+pub(crate) use atoms::atoms;
+pub(crate) use atoms::{Atom, AtomKind, atoms_with, displayed_atoms};
 pub(crate) use marks::{Role, marks};
 #[cfg(feature = "web")]
 pub(crate) use marks::{Sides, is_in_word, is_words};
@@ -39,14 +41,20 @@ pub(crate) fn heading(line: &str) -> Option<&str> {
 
 /// Whether a line shows that `text` is a diff, a script or source code. It has no lists and no headings then.
 pub(crate) fn is_pasted(text: &str) -> bool {
+    let has_number = |line: &str, sign| {
+        line.strip_prefix(sign).is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
+    };
+    // `$ 5` is a price. `+ 49` is a phone number, unless a diff has removed another number.
+    let removes_number = text.lines().any(|line| has_number(line, "- "));
+    let is_prose = |line| has_number(line, "$ ") || has_number(line, "+ ") && !removes_number;
     let signs = ["+ ", "+++", "@@ ", "/*", "#!", "$ "];
-    text.lines().any(|line| signs.iter().any(|sign| line.starts_with(sign)))
+    text.lines().any(|line| signs.iter().any(|sign| line.starts_with(sign)) && !is_prose(line))
 }
 
 /// `text` with the backslashes that keep its styles, code, labels and headings as they were typed.
 #[cfg(feature = "web")]
 pub(crate) fn escaped(text: &str) -> String {
-    let atoms = atoms(text, |_| false);
+    let atoms = atoms::scan(text, atoms::Rules::Labels, |_| false, |_| None);
     let marked =
         atoms.iter().filter(|it| ![AtomKind::Address, AtomKind::Escaped].contains(&it.kind));
     let mut places: Vec<usize> = marked.map(|it| it.whole.start).collect();

@@ -80,7 +80,10 @@
       [code, "```sh\na «»b\n```", "«a b»"],
       [list, "«a\n\n> b\n»c", "«- a\n\n> - b»\nc"],
       [list, "1. «a\n- b»", "«a\nb»"],
-      [link, "**see «it »now**", "**see [the (plan)](https://a.example/a%29)«» now**"],
+      [link, "**see «it »now**", "**see [the [plan]](https://a.example/a%29)«» now**"],
+      [(draft) => linked(draft, "a] [b", new URL("https://a.example")), "«»", "[a) (b](https://a.example/)«»"],
+      [code, "«a ```\nb»", "````\n«a ```\nb»\n````"],
+      [continued, "````\n```\n- a«»", undefined],
       [continued, "> 9. a«»b", "> 9. a\n> 10. «»b"],
       [continued, "- a\n- «»", "- a\n«»"],
       [continued, "```\n- a«»", undefined],
@@ -112,7 +115,7 @@
     const forms = (payload) => [payload, asText(payload), `<a href="${asText(payload)}">a</a>`, `<a href="https://a.example/${asText(payload)}">${asText(payload)}</a>`];
     const tags = () => Array.from({ length: below(4) }, () => pick(TAGS)).join("");
     return payloads.flatMap(forms).map((form) => `<i>a</i>${tags()}${form}${tags()}`).filter((html) => {
-      const body = document.body.appendChild(shown(markdownOfHtml(html)));
+      const body = document.body.appendChild(shown(markdownOfHtml(html) ?? html));
       body.remove();
       return ![...body.querySelectorAll("*")].every(isHarmless);
     });

@@ -21,7 +21,8 @@
     const read = rows.map(([text, wanted]) => [[...shown(text).childNodes].map(short).join(""), wanted]);
     const named = cases.mentions.map(([text, wanted]) => [[...shown(text).querySelectorAll(".at")].map((one) => one.dataset.name).join(" "), wanted, text]);
     const told = cases.mentions.map(([text, wanted]) => [mentions(text, "ann", false), wanted.includes("ann"), text]);
-    return [...read, ...named, ...told].filter(([found, wanted]) => found !== wanted);
+    const inCode = cases.mentions_in_code.map((text) => [mentions(text, "ann", false), true, text]);
+    return [...read, ...named, ...told, ...inCode].filter(([found, wanted]) => found !== wanted);
   }
 
   // The pattern of the texts that `node` may have been made of: what it shows, and the marks of its own markup.
@@ -37,7 +38,7 @@
       em: `[*_]${inner}[*_]`,
       s: `~~${inner}~~`,
       code: node.parentNode?.localName === "pre" ? inner : `\`\`?${inner}\`\`?`,
-      pre: `\`\`\`(?: *\\n)?${inner}\\n?\`\`\`(?:\\n${quote})*`,
+      pre: `\`{3,10}(?: *\\n${quote})?${inner}${line}(?:\`{3,10}|$)(?:\\n${quote})*`,
       a: node.title ? `\\[${inner}\\]\\(\\S+\\)` : inner,
       td: ` *${inner} *\\|?`,
       th: ` *${inner} *\\|?`,
@@ -71,7 +72,7 @@
   // At this length, a step that is quadratic takes minutes.
   function hostile() {
     const UNITS = ["*", "*a ", "*_", "**a** ", "***a", "_", "`", "``a`", "[", "[a](http://", "http://", "http://a)", "@", "@a_", "> ", ">\n", " ", "- a\n", "\x02a"];
-    UNITS.push("\\*a ", "|", "a|b\n-|-\n", "#a ", "www.", "\x1b[");
+    UNITS.push("\\*a ", "|", "a|b\n-|-\n", "#a ", "www.", "\x1b[", "[a]", "[[a]", "````a```", "> ```\n".padEnd(46, "> a\n"), "1. a\n", "``````\n");
     return UNITS.filter((unit) => {
       const start = performance.now();
       const count = shown(unit.repeat(500_000 / unit.length)).querySelectorAll("*").length;

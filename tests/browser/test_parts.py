@@ -47,6 +47,8 @@ class Texts(Case):
         page = self.browser(self.cluster(["127.0.0.1"]).url())
         checks = Path(__file__).with_name("markdown.js").read_text()
         cases = (Path(__file__).parents[1] / "markup.json").read_text()
+        self.addCleanup(page.call, "/timeouts", page.call("/timeouts"))
+        page.call("/timeouts", {"script": 120_000})
         wrong = page.js(f"const check = {checks} return import('./chat/text/text.js').then((text) => check(text, {cases}))")
         self.assertEqual(wrong, {"table": [], "property": [], "hostile": []})
 

@@ -4,17 +4,18 @@
 
 use std::ops::Range;
 
-use crate::cli::markdown::{CODE, item, quote};
+use crate::cli::markdown::CODE;
+use crate::cli::markdown::blocks::{DEPTH_MAX, count_ones, list_item, quote, quoted_code};
 use crate::domain::emoji::{may_follow, name_at};
 use crate::domain::formatting::{
     BOLD, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, without_ansi,
 };
-use crate::domain::markup::{Atom, AtomKind, Role, atoms, heading, is_pasted, marks, masked};
+use crate::domain::markup::{
+    Atom, AtomKind, Role, atoms, displayed_atoms, heading, is_pasted, marks, masked,
+};
 
 /// A longer text is shown as it was written.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
-/// How deep quotes are nested, and lists.
-const DEPTH_MAX: usize = 4;
 /// Another word after three backticks is the first line of the code.
 const LANGUAGES: &str = "bash bat c c# c++ clojure console cpp cs csharp css csv dart diff dockerfile elixir erlang go golang graphql groovy haskell \
     hcl html http ini java javascript js json jsonc jsx julia kotlin latex log lua makefile markdown md nginx nix objc perl php \
@@ -51,7 +52,7 @@ pub(super) fn html_of(styled: &str, names: &dyn Lookup) -> String {
     if text.len() > TEXT_BYTES_MAX {
         return escaped(&text);
     }
-    let atoms = &atoms(&text, |name| names.person(name).is_some());
+    let atoms = &displayed_atoms(&text, |name| names.person(name).is_some());
     let masked = &masked(&text, atoms);
     let mut writer = Writer {
         text: &text,
@@ -60,22 +61,11 @@ pub(super) fn html_of(styled: &str, names: &dyn Lookup) -> String {
         styles: &styles,
         names,
         is_prose: !is_pasted(masked),
+        depth: 0,
         out: String::new(),
     };
     writer.blocks(&masked.split('\n').collect::<Vec<_>>(), 0);
     writer.out
-}
-
-/// An item of a list: its indent, its number if it has one, and its words.
-fn list_item(line: &str) -> Option<(usize, Option<u16>, &str)> {
-    let rest = line.trim_start_matches(' ');
-    let (indent, (sign, words)) = (line.len() - rest.len(), rest.split_once(' ')?);
-    let digits =
-        sign.strip_suffix(['.', ')']).filter(|it| it.len() <= 3 && !it.starts_with(['0', '+']));
-    let number = digits.and_then(|it| it.parse().ok());
-    let is_item =
-        item(line).is_some() || (number.is_some() || sign == "•") && !words.trim().is_empty();
-    is_item.then_some((indent, number, words.trim_start()))
 }
 
 /// The cells of a row. None if `line` has no bar.
@@ -116,6 +106,8 @@ struct Writer<'a> {
     names: &'a dyn Lookup,
     /// Whether the text may have lists and headings.
     is_prose: bool,
+    /// The number of quotes around the current line.
+    depth: usize,
     out: String,
 }
 
@@ -124,9 +116,10 @@ impl Writer<'_> {
     fn blocks(&mut self, mut lines: &[&str], depth: usize) {
         let (is_prose, mut line_break) = (self.is_prose, "");
         while let Some(line) = lines.first() {
+            self.depth = depth;
             let quoted: Vec<_> =
                 lines.iter().map_while(|it| quote(it).filter(|_| depth < DEPTH_MAX)).collect();
-            let items: Vec<_> =
+            let mut items: Vec<_> =
                 lines.iter().map_while(|it| list_item(it).filter(|_| is_prose)).collect();
             let rows = if quoted.len() + items.len() > 0 { Vec::new() } else { table_rows(lines) };
             lines = &lines[(quoted.len() + items.len() + rows.len()).max(1)..];
@@ -134,6 +127,7 @@ impl Writer<'_> {
             if !quoted.is_empty() {
                 self.within("blockquote", "", |it| it.blocks(&quoted, depth + 1));
             } else if !items.is_empty() {
+                count_ones(&mut items);
                 self.list(&items);
             } else if !rows.is_empty() {
                 self.within("table", "", |it| it.table(&rows));
@@ -239,6 +233,7 @@ impl Writer<'_> {
                 let is_label = |it: &str| {
                     it.is_empty() || LANGUAGES.split(' ').any(|one| one.eq_ignore_ascii_case(it))
                 };
+                let words: &str = &quoted_code(words, self.depth, "");
                 let code = words
                     .split_once('\n')
                     .filter(|it| is_label(it.0.trim_end()) && !it.1.is_empty())
@@ -259,6 +254,7 @@ impl Writer<'_> {
                     styles,
                     names: &(),
                     is_prose: false,
+                    depth: 0,
                     out: String::new(),
                 };
                 label.inline(masked);
@@ -381,12 +377,17 @@ mod tests {
                 html_of(&text, &()).split('<').map(bare).collect::<String>(),
                 expected(&reading)
             );
+            let numbers = |text: &str, start| -> Vec<String> {
+                let digits = |rest: &str| rest.chars().take_while(char::is_ascii_digit).collect();
+                text.split(start).skip(1).map(digits).collect()
+            };
+            assert_eq!(numbers(&html_of(&text, &()), "<li value=\""), numbers(&reading, "<li "));
         }
         cases::<String>("as_typed")
             .iter()
             .for_each(|text| assert_eq!(html_of(text, &()), escaped(text)));
         assert!(
-            include_str!("../../gateway/web/chat/text/markdown.js")
+            include_str!("../../gateway/web/chat/text/fences.js")
                 .replace('\\', "")
                 .contains(&format!("\"{}\"", LANGUAGES.replace(' ', "|")))
         );

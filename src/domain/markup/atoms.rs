@@ -1,19 +1,32 @@
 //! The parts of a text in which no mark counts: code, links and names.
 //!
 //! The inboxes of the replicated state depend on the names that this finds. So it uses no table of Unicode that grows, and a change of
-//! its rules must begin at one entry on all servers.
+//! [`Rules::Mentions`] must begin at one entry on all servers.
 
 use std::ops::Range;
 
 use crate::domain::shown_names::is_initial;
 
 const FENCE: &str = "```";
+/// The most backticks of a fence.
+const FENCE_MAX: usize = 10;
 /// The longest address of a link.
 const ADDRESS_BYTES_MAX: usize = 8192;
 /// Later labels of a text are none: each costs a look at its address.
 const LINKS_MAX: usize = 200;
 /// The most characters of a name, with the marks at its end.
 const NAME_CHARS_MAX: usize = 41;
+
+/// Which forms are atoms. Each variant includes the forms of the one before.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) enum Rules {
+    /// The forms that hide a mention, on which all servers agree.
+    Mentions,
+    /// Also a label with pairs of brackets.
+    Labels,
+    /// Also a fence of more than three backticks, and a block that is not closed.
+    Display,
+}
 
 /// What an atom is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +50,7 @@ pub(crate) struct Atom {
 }
 
 /// The atoms of `text`, in order. `is_known` is asked for the names that an `@` may mean, in small letters, until it accepts one.
+#[cfg(any(test, feature = "web"))]
 pub(crate) fn atoms(text: &str, is_known: impl FnMut(&str) -> bool) -> Vec<Atom> {
     atoms_with(text, is_known, |_| None)
 }
@@ -44,6 +58,20 @@ pub(crate) fn atoms(text: &str, is_known: impl FnMut(&str) -> bool) -> Vec<Atom>
 /// The same with display names. `shown` is asked first: it gets the text after an `@`, and returns the bytes of the name there.
 pub(crate) fn atoms_with(
     text: &str,
+    is_known: impl FnMut(&str) -> bool,
+    shown: impl FnMut(&str) -> Option<usize>,
+) -> Vec<Atom> {
+    scan(text, Rules::Mentions, is_known, shown)
+}
+
+/// The atoms that readers see. They must not decide who is notified.
+pub(crate) fn displayed_atoms(text: &str, is_known: impl FnMut(&str) -> bool) -> Vec<Atom> {
+    scan(text, Rules::Display, is_known, |_| None)
+}
+
+pub(super) fn scan(
+    text: &str,
+    rules: Rules,
     mut is_known: impl FnMut(&str) -> bool,
     mut shown: impl FnMut(&str) -> Option<usize>,
 ) -> Vec<Atom> {
@@ -58,8 +86,11 @@ pub(crate) fn atoms_with(
         let (before, rest) = (&text[..start], &text[at..]);
         let whole = |kind, bytes: usize| (kind, 0..bytes, bytes);
         let found = match first {
+            '`' if rules == Rules::Display => {
+                long_block(rest).or_else(|| code(rest)).or_else(|| open_block(&text[..at], rest))
+            }
             '`' => code(rest),
-            '[' => link(rest, &mut links_left),
+            '[' => link(rest, rules, &mut links_left),
             '@' | '＠' if is_escaped => name(before, rest, |_| true)
                 .or_else(|| display_name(before, rest, |_| Some(0)))
                 .map(|bytes| whole(AtomKind::Name, bytes)),
@@ -96,8 +127,40 @@ fn code(text: &str) -> Found {
     })
 }
 
-fn link(text: &str, left: &mut usize) -> Found {
-    let end = 1 + text[1..].find(['[', ']', '\n'])?;
+/// The fence that `text` begins with, and the text after the fence.
+fn fence(text: &str) -> Option<(&str, &str)> {
+    let ticks = text.bytes().take(FENCE_MAX + 1).take_while(|byte| *byte == b'`').count();
+    (FENCE.len()..=FENCE_MAX).contains(&ticks).then(|| text.split_at(ticks))
+}
+
+/// A block that ends at a fence of the same length, and so may contain shorter fences.
+fn long_block(text: &str) -> Found {
+    let (fence, rest) = fence(text)?;
+    let end = fence.len() + rest.find(fence)?;
+    Some((AtomKind::Code, fence.len()..end, end + fence.len()))
+}
+
+/// A block that begins a line, and lasts to the end of the text.
+fn open_block(before: &str, text: &str) -> Found {
+    let (fence, code) = fence(text).filter(|_| before.is_empty() || before.ends_with('\n'))?;
+    let is_block = !code.trim().is_empty() && !code.lines().next()?.contains('`');
+    is_block.then_some((AtomKind::Code, fence.len()..text.len(), text.len()))
+}
+
+/// Where the label ends that `text` begins with. A label with brackets has no `@`, because that would still mention somebody.
+fn label_end(text: &str, rules: Rules) -> Option<usize> {
+    let mut signs = text.match_indices(['[', ']', '\n']).skip(1);
+    let (first, mut sign) = signs.next()?;
+    let mut end = first;
+    while sign == "[" && rules >= Rules::Labels {
+        signs.next().filter(|(at, sign)| *sign == "]" && !text[*at..].starts_with("]("))?;
+        (end, sign) = signs.next()?;
+    }
+    (end == first || !text[..end].contains(['@', '＠'])).then_some(end)
+}
+
+fn link(text: &str, rules: Rules, left: &mut usize) -> Found {
+    let end = label_end(text, rules)?;
     let rest = text[end..].strip_prefix("](").filter(|rest| has_scheme(rest))?;
     *left = left.checked_sub(1)?;
     let target = balanced(&rest[..rest.floor_char_boundary(ADDRESS_BYTES_MAX)], |c| c <= ' ');
@@ -200,4 +263,18 @@ fn name(before: &str, text: &str, mut is_known: impl FnMut(&str) -> bool) -> Opt
     let known = [&*name, short].into_iter().find(|it| is_known(it))?;
     let bytes: usize = typed.chars().take(known.len()).map(char::len_utf8).sum();
     Some(text.len() - typed.len() + bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rules_for_display_do_not_change_who_is_notified() {
+        let has_name = |atoms: Vec<Atom>| atoms.iter().any(|atom| atom.kind == AtomKind::Name);
+        for text in crate::domain::markup::cases::<String>("mentions_in_code") {
+            assert!(has_name(atoms(&text, |_| true)), "{text}");
+            assert!(!has_name(displayed_atoms(&text, |_| true)), "{text}");
+        }
+    }
 }

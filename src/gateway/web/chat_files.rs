@@ -138,6 +138,7 @@ pub(super) const CHAT_FILES: &[(&str, &[u8])] = files![
     "text/code_colours.js",
     "text/editing.js",
     "text/emoji.js",
+    "text/fences.js",
     "text/irc_styles.js",
     "text/links.js",
     "text/markdown.js",

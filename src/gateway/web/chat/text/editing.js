@@ -1,5 +1,6 @@
 // The commands that change the Markdown in a field: styles, links, lists and quotes. Each takes a text with its selection, and returns another.
 
+import { fenced } from "./fences.js";
 import { balanced, urlOf } from "./links.js";
 import { atomsOf } from "./markdown.js";
 import { SEPARATOR } from "./marks.js";
@@ -27,9 +28,12 @@ function wholeLines({ text, from, to }) {
 
 /** Whether the caret is in code, also in code that is not closed yet. @param {Draft} draft */
 export function isInCode({ text, from }) {
-  const outside = text.slice(0, from).split(/`{3,}/);
-  const line = outside[outside.length - 1].split("\n").at(-1) ?? "";
-  return outside.length % 2 === 0 || line.split(/`+/).length % 2 === 0;
+  let [open, line] = ["", ""];
+  for (const part of text.slice(0, from).split(/(`{3,})/)) {
+    if (!part.startsWith("```")) line = part.slice(part.lastIndexOf("\n") + 1);
+    else if (part.length >= open.length) open = open ? "" : part;
+  }
+  return open !== "" || line.split(/`+/).length % 2 === 0;
 }
 
 /** Selects the same characters in `text` that `chosen` are among the former `pieces`. @param {string} text @param {Placed[]} pieces @param {Placed[]} chosen */
@@ -52,7 +56,9 @@ function toggledBlock(draft) {
   if (block) return { ...replaced({ ...block, text }, text.slice(block.inner.from, block.inner.to)), from: block.from };
   if (!text.slice(draft.from, draft.to).trim().includes("\n")) return undefined;
   const lines = wholeLines(draft);
-  return { text: replaced(lines, `\`\`\`\n${text.slice(lines.from, lines.to)}\n\`\`\``).text, from: lines.from + 4, to: lines.to + 4 };
+  const code = fenced(text.slice(lines.from, lines.to));
+  const shift = code.indexOf("\n") + 1;
+  return { text: replaced(lines, code).text, from: lines.from + shift, to: lines.to + shift };
 }
 
 /**
@@ -78,7 +84,10 @@ export function toggled(draft, styles, onlyAdds = false) {
 
 /** The Markdown of a link. @param {string} label as readers see it @param {URL} url */
 export function linkOf(label, url) {
-  const words = label.replace(/\s+/g, " ").trim().replaceAll("[", "(").replaceAll("]", ")");
+  const typed = label.replace(/\s+/g, " ").trim();
+  const [trial] = atomsOf(`[${typed}](https://a.example)`);
+  const isLabel = trial?.from === 0 && trial.inner.to === typed.length + 1;
+  const words = isLabel ? typed : typed.replaceAll("[", "(").replaceAll("]", ")");
   const escaped = () => url.href.replace(/[()[\]{}]/g, (bracket) => `%${bracket.charCodeAt(0).toString(16)}`);
   const address = (balanced(`${url.href})`) === url.href ? url.href : escaped()).replaceAll(" ", "%20");
   return words === "" || [words, `${words}/`].includes(address) ? address : `[${markdownOf(piecesOf(words))}](${address})`;

@@ -5,20 +5,18 @@
 // Each step reads the text once, and what it does not understand stays as typed. src/domain/markup.rs has the same rules, and
 // tests/markup.json holds both to the same cases.
 
+import { FENCE_MAX, blockAt, codeOf } from "./fences.js";
 import { addressIn, balanced, urlOf } from "./links.js";
 import { marksOf } from "./marks.js";
 
 /**
  * @typedef {{from: number, to: number}} Range A part of the text. As a node, it is shown as typed.
- * @typedef {Range & {tag: "pre" | "code" | "a" | "name" | "room" | "escaped", inner: Range, name?: string, url?: URL, label?: Node[]}} Atom No mark counts inside it.
+ * @typedef {Range & {tag: "pre" | "code" | "a" | "name" | "room" | "escaped", inner: Range, name?: string, url?: URL, label?: Node[], parts?: Range[]}} Atom No mark counts inside it.
  * @typedef {{tag: "strong" | "em" | "s" | "blockquote" | "ul" | "ol" | "li" | "heading" | "table" | "tr" | "th" | "td", children: Node[], number?: number, className?: string}} Parent
  * @typedef {Range | Atom | Parent} Node
  * @typedef {(rest: string) => {ids: string[], chars?: number} | undefined} ShownAt The users whose display name the text after an "@" begins with.
  */
 
-// Another word after three backticks is the first line of the code.
-const LANGUAGES =
-  "bash|bat|c|c#|c\\+\\+|clojure|console|cpp|cs|csharp|css|csv|dart|diff|dockerfile|elixir|erlang|go|golang|graphql|groovy|haskell|hcl|html|http|ini|java|javascript|js|json|jsonc|jsx|julia|kotlin|latex|log|lua|makefile|markdown|md|nginx|nix|objc|perl|php|plaintext|powershell|proto|py|python|r|rb|rs|ruby|rust|scala|scss|sh|shell|sql|swift|terraform|text|toml|ts|tsx|txt|typescript|vue|xml|yaml|yml|zig|zsh";
 // The characters of names, also as East Asian keyboards type them, and those of Latin words.
 const NAME = "[\\w０-９ａ-ｚ＿－-]";
 const LATIN = "[a-z0-9０-９ａ-ｚ\\u00c0-\\u024f\\u0300-\\u0344\\u0346-\\u036f]";
@@ -27,9 +25,10 @@ const INITIAL = "[a-z\\u00c0-\\u1fff\\u3040-\\ud7ffａ-ｚ]";
 const SHOWN = /^.{1,66}/u;
 const ATOMS = new RegExp(
   [
-    `\`\`\`(?!\`\`\`)(?:(?<language>${LANGUAGES})? *\\r?\\n(?!\`\`\`))?(?<block>[\\s\\S]*?)(?:\\r?\\n)?\`\`\``,
+    `(?<block>\`{3,${FENCE_MAX}})(?!\`)`,
     /(?<ticks>``?)(?<code>[^`\n](?:[^`\n]|`(?!`))*?)\k<ticks>/.source,
-    /\[(?<label>[^[\]\n]+)\]\((?=https?:\/\/|mailto:)/.source,
+    // A label with brackets has no "@", because that would still mention somebody.
+    /\[(?<label>[^[\]\n]+|(?:[^[\]\n@＠]*\[[^[\]\n@＠]*\](?!\())+[^[\]\n@＠]*)\]\((?=https?:\/\/|mailto:)/.source,
     /(?<address>https?:\/\/|\bmailto:|(?<![a-z0-9./@-])www\.(?=[^\s./]{1,63}\.\S))/.source,
     `[@＠][\\u200e\\u200f]*(?=(?<initial>${INITIAL}))(?:(?<name>[a-zａ-ｚ]${NAME}{0,40})(?!${NAME}|${LATIN}))?`,
     /#(?<![a-z0-9&/#\\]#)(?<room>[\p{L}\p{N}](?:[\p{L}\p{M}\p{N}_-]{0,80}[\p{L}\p{M}\p{N}])?)/u.source,
@@ -45,8 +44,6 @@ const QUOTE = /^ {0,3}>(?: |$|(?=[\p{L}\ufffc]|> ))/u;
 const ITEM = /^( *)(?:[-*•]|([1-9]\d{0,2})[.)]) +(?![-*] |\*\/)(?=\S)/;
 // "# small letters" is rather a comment, or a command of root.
 const HEADING = /^(?!# [a-z])(#{1,6}) (?=\S)/;
-// A diff, a script or source code has no lists and no headings.
-const PASTED = /^(?:\+ |\+\+\+|@@ |\/\*|#!|\$ )/m;
 const BLOCKS = ["blockquote", "ul", "ol", "pre", "heading", "table"];
 
 // A longer address is no link.
@@ -54,12 +51,18 @@ const ADDRESS_MAX = 8192;
 // Later addresses of a message stay text: each costs a look at up to ADDRESS_MAX characters.
 const ADDRESSES_MAX = 200;
 // How deep quotes are nested, and lists.
-const DEPTH_MAX = 4;
+export const DEPTH_MAX = 4;
 // Later lines, marks and atoms of a message stay as typed, so that it cannot make a huge number of elements.
 const LINES_MAX = 2000;
-const MARKS_MAX = 4000;
+export const MARKS_MAX = 4000;
 const ATOMS_MAX = 10_000;
-const CELLS_MAX = 4000;
+export const CELLS_MAX = 4000;
+
+/**
+ * A diff, a script or source code has no lists and no headings. "$ 5" is a price. "+ 49" is a phone number, unless a diff has removed another number.
+ * @param {string} text
+ */
+export const isPasted = (text) => /^(?:[+$] (?!\d)|\+\+\+|@@ |\/\*|#!)/m.test(text) || (/^\+ /m.test(text) && /^- \d/m.test(text));
 
 /**
  * The code, links and names that begin before `length`, in order.
@@ -67,19 +70,21 @@ const CELLS_MAX = 4000;
  * @param {number} length
  * @param {(name: string) => boolean} isKnown Whether "@name" is a mention. It is asked for a room with "#name".
  * @param {ShownAt} [shownAt]
+ * @param {boolean} [isForMentions] Whether to read blocks of code as the servers do when they notify.
  * @returns {Atom[]}
  */
-export function atomsOf(text, length = Infinity, isKnown = () => false, shownAt = undefined) {
+export function atomsOf(text, length = Infinity, isKnown = () => false, shownAt = undefined, isForMentions = false) {
   const pattern = new RegExp(ATOMS);
   const atoms = [];
   let addresses = 0;
   for (let found = pattern.exec(text); found?.index < length && atoms.length < ATOMS_MAX; found = pattern.exec(text)) {
     const { block, code, label, initial, room, address } = found.indices.groups;
-    const [from, to] = block ?? code ?? label ?? room ?? [];
+    const [from, to] = code ?? label ?? room ?? [];
     const whole = { from: found.index, to: pattern.lastIndex, inner: { from, to } };
     const isEscaped = !address && text[found.index - 1] === "\\" && atoms.at(-1)?.to !== found.index;
     let atom;
-    if (block || code) atom = { ...whole, tag: block ? "pre" : "code", name: found.groups.language };
+    if (block) atom = blockAt(text, found.index, found[0], isForMentions);
+    else if (code) atom = { ...whole, tag: "code" };
     else if (initial) atom = mention(found, isEscaped, isKnown, shownAt);
     else if (room) atom = isKnown(found[0].toLowerCase()) ? { ...whole, tag: "room" } : undefined;
     else if (addresses < ADDRESSES_MAX) {
@@ -162,12 +167,16 @@ export function parse(text, length, isKnown, shownAt, onLine) {
     lines.push({ from, to: from + line.length });
   }
   lines.at(-1).to = masked.length;
-  return new Parser(masked, atoms, !PASTED.test(masked), onLine).blocks(lines, 0);
+  const nodes = new Parser(masked, atoms, !isPasted(masked), onLine).blocks(lines, 0);
+  for (const atom of atoms) if (atom.tag === "pre") atom.parts = codeOf(text, atom, atom.quotes);
+  return nodes;
 }
 
 // Reads a masked text from its start to its end.
 class Parser {
   #nextAtom = 0;
+  // The number of quotes around the current line.
+  #quotes = 0;
   #left = { marks: MARKS_MAX, cells: CELLS_MAX };
 
   /**
@@ -193,6 +202,7 @@ class Parser {
     // The line break that is due if a line of text follows. A block ends its line by itself.
     let lineBreak;
     for (let at = 0; at < lines.length; ) {
+      this.#quotes = depth;
       const quoted = depth < DEPTH_MAX ? this.#run(lines, at, QUOTE) : [];
       const items = this.isProse ? this.#run(lines, at, ITEM) : [];
       const rows = quoted.length + items.length > 0 ? [] : this.#rows(lines, at);
@@ -271,7 +281,7 @@ class Parser {
   }
 
   #lists(items) {
-    const lists = [];
+    const [lists, all] = [[], []];
     // The lists around the current item, the outermost first.
     const open = [];
     for (const { indent, number, ...line } of items) {
@@ -282,9 +292,14 @@ class Parser {
         if (!isInside) open.pop();
         const list = { tag, children: [] };
         (open.at(-1)?.list.children.at(-1).children ?? lists).push(list);
+        all.push(list);
         open.push({ list, indent });
       }
       open.at(-1).list.children.push({ tag: "li", number: number && Number(number), children: this.inline(line) });
+    }
+    // A list that was typed as 1., 1., 1. is counted.
+    for (const { children } of all) {
+      if (children.every(({ number }) => number === 1)) for (const [at, item] of children.entries()) item.number = at + 1;
     }
     return lists;
   }
@@ -320,6 +335,7 @@ class Parser {
     for (; this.atoms[this.#nextAtom]?.from < to; this.#nextAtom += 1) {
       const atom = this.atoms[this.#nextAtom];
       if (done < atom.from) nodes.push({ from: done, to: atom.from });
+      atom.quotes = this.#quotes;
       nodes.push(atom);
       done = atom.to;
     }

@@ -39,7 +39,8 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     const code = cut(typed, Math.max(0, end - node.from));
     if (tag === "escaped") return code.replace(/\\([`\]])/g, "$1");
     if (tag === "code") return element("code", { dir: "ltr" }, code);
-    return withData(element("pre", { tabIndex: 0, dir: "ltr" }, holding("code", {}, inStyles({ ...inner, to: inner.from + code.length }))), "language", name);
+    const lines = node.parts.flatMap(({ from, to }) => inStyles({ from, to: Math.min(to, inner.from + code.length) }));
+    return withData(element("pre", { tabIndex: 0, dir: "ltr" }, holding("code", {}, lines)), "language", name);
   };
   return joined(made(parse(text, end, (name) => (name[0] === "#" ? Boolean(roomOf(name.slice(1))) : means(name, me) || isKnown(name)), shownAt)));
 }
@@ -108,7 +109,7 @@ function labelledLink(url, label) {
  */
 export function mentions(styled, me, isAsInIrc = true) {
   const text = withoutStyles(styled);
-  const atoms = /[@＠]/.test(text) ? atomsOf(text, Infinity, (name) => means(name, me)) : [];
+  const atoms = /[@＠]/.test(text) ? atomsOf(text, Infinity, (name) => means(name, me), undefined, true) : [];
   // Names contain no special characters of regular expressions.
   return (isAsInIrc && new RegExp(`^${me}[:,：，]`, "i").test(text)) || atoms.some(({ tag }) => tag === "name");
 }
