@@ -30,7 +30,7 @@ history: ## measure raft with 1 and 10 million messages, for some ten minutes: m
 scale: ## traffic of an idle cluster, by the number of servers
 	$(LABORATORY) --example scale
 
-pages: ## time the chat page with 50 rooms of a million messages, and scrolling through 10,000; OLD=PROGRAM compares
+pages: ## time the chat page with 50 rooms of a million messages, scrolling through 10,000, and pasting; OLD=PROGRAM compares
 	@cargo build --profile $(PROFILE) --locked
 	TIMED=1 MESSAGES=1000000 OLD='$(OLD)' PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(BROWSER_TEST) -k test_speed
 

@@ -1,4 +1,4 @@
-"""How fast the page shows an account's rooms, and a long room."""
+"""How fast the page shows an account's rooms, a long room, and a long paste."""
 
 import json
 import os
@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+from tests.browser.test_writing import ALL, BACKSPACE, PASTE
 from tests.harness import servers
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.servers import Client, until
@@ -119,3 +120,35 @@ class LongRoom(Case):
         self.assertRegex(scrolled["oldest"], "^0: ")
         self.assertLess(work, 1000 / 60)
         self.assertLess(min(drawn), 300)
+
+
+@unittest.skipUnless(os.environ.get("TIMED"), "measures time: make pages")
+class LongPaste(Case):
+    # What is repeated: the element around all, and the HTML and the plain text of one.
+    KINDS = (
+        ("lines of code", '<div style="font-family: monospace; white-space: pre">', "<div>let a = b(c);</div>", "let a = b(c);\n"),
+        ("items", "<ul>", "<li>an <b>item</b>", "an item\n"),
+        ("rows", "<table>", "<tr><td>North<td>10<td>20", "North\t10\t20\n"),
+        ("marks", "<p>", "un<b>paid</b> ", "unpaid "),
+    )
+
+    def test_ten_times_the_content_takes_at_most_15_times_as_long(self):
+        page = self.browser(self.cluster(["127.0.0.1"]).url())
+        page.log_in("ann")
+        page.devtools("Performance.enable", timeDomain="threadTicks")
+
+        def busy_ms():
+            page.settle()
+            return next(1000 * one["value"] for one in page.devtools("Performance.getMetrics")["metrics"] if one["name"] == "TaskDuration")
+
+        def paste_ms(plain, html):
+            page.type("#field", ALL + BACKSPACE)
+            before = busy_ms()
+            self.assertTrue(page.js(PASTE, plain, html), "the HTML is converted")
+            return busy_ms() - before
+
+        for name, around, html, plain in self.KINDS:
+            few, many = (statistics.median(paste_ms(plain * count, around + html * count) for _ in range(7)) for count in (100, 1000))
+            print(f"pasting 100 {name} takes {few:.0f} ms, and 1,000 take {many:.0f} ms: {many / few:.1f} times as long")
+            with self.subTest(name):
+                self.assertLessEqual(many, 15 * few)

@@ -20,6 +20,13 @@ export const tool = (name, label, onclick) => element("button", { type: "button"
 /** The marks that open `styles`. @param {number} styles */
 const openingOf = (styles) => [BOLD, ITALIC, CODE].filter((style) => style & styles).map((style) => SIGNS[style]).join("");
 
+/** Replaces the selection of the focused field, as one step for Ctrl+Z. @param {string} text */
+function insert(text) {
+  // Chromium lays the field out for each line of "insertText", but only once for "insertHTML". A browser may refuse the latter in a field.
+  const isDone = text.trim().includes("\n") && document.execCommand("insertHTML", false, text.replaceAll("&", "&amp;").replaceAll("<", "&lt;"));
+  if (!isDone) document.execCommand(text ? "insertText" : "delete", false, text);
+}
+
 export class Formatting {
   /** A style was switched on without a selection. The user types between its marks, which stand between `before` and `after`. @type {{styles: number, before: string, after: string} | undefined} */
   #typing;
@@ -74,7 +81,7 @@ export class Formatting {
     const [from, rest] = [old.slice(0, start).join("").length, old.slice(old.length - end).join("").length];
     const words = draft.text.slice(from, draft.text.length - rest);
     field.setSelectionRange(from, value.length - rest);
-    if (value !== draft.text) document.execCommand(words ? "insertText" : "delete", false, words);
+    if (value !== draft.text) insert(words);
     // Chromium widens a change to whole graphemes.
     if (field.value !== draft.text) {
       field.value = draft.text;
@@ -163,19 +170,21 @@ export class Formatting {
     if (!plain || isInCode(draft) || /^\/[a-z]+ /.test(draft.text)) return;
     const url = addressOf(plain);
     const label = url && labelIn(draft);
-    const markdown = url ? undefined : markdownOfHtml(html);
+    const markdown = url ? undefined : markdownOfHtml(html, plain);
     if (url && label) this.show(linked(draft, label, url));
-    else if (markdown) this.show(replaced(draft, this.#onOwnLines(markdown)));
+    else if (markdown) this.show(replaced(draft, this.#setApart(markdown)));
     else return;
     event.preventDefault();
   }
 
-  /** A pasted list, quote, table or block of code needs a line break before and after it. @param {string} markdown */
-  #onOwnLines(markdown) {
+  /** A pasted list, quote, table or block of code needs a line break before and after it. A mark that touches a word needs a separator. @param {string} markdown */
+  #setApart(markdown) {
     const { text, from, to } = this.draft;
     const lines = markdown.split("\n");
-    const isBlock = (line = "") => /^ *([->|] |\d+\. |```)/.test(line);
-    return (isBlock(lines[0]) && /[^\n]/.test(text.charAt(from - 1)) ? "\n" : "") + markdown + (isBlock(lines.at(-1)) && text[to] !== "\n" ? "\n" : "");
+    const isBlock = (line = "") => /^ *([->|] |\d+[.)] |```)/.test(line);
+    const separator = (edge = "", neighbour = "") => (/[*~`]/.test(edge) && /\S/.test(neighbour) ? SEPARATOR : "");
+    const before = isBlock(lines[0]) && /[^\n]/.test(text.charAt(from - 1)) ? "\n" : separator(markdown[0], text[from - 1]);
+    return before + markdown + (isBlock(lines.at(-1)) && text[to] !== "\n" ? "\n" : separator(markdown.at(-1), text[to]));
   }
 
   #askForLink() {
