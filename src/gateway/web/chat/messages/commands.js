@@ -62,20 +62,40 @@ function doubted(words, { user, more }, needsSign) {
   return others.length > 0 ? [user, ...others] : undefined;
 }
 
+// Blanks or invisible characters, slashes, and a word that is no path. A lone slash and "/ msg" are slips, and have an empty word.
+// src/cli/typed_line.rs has the same rule, and tests/typed_lines.json holds both to the same cases.
+const SLASHED = /^([\s\u200b-\u200f\u202a-\u202e\u2060-\u2069]*)([/／]+)([\p{Alphabetic}?][^\s/／]*(?!\S)|(?=\s*$|\s+msg\s))([^]*)$/iu;
+
+/** What a person has typed: a command's `word` and the `rest`, or a `text`. @param {string} line @returns {{word?: string, rest?: string, text?: string}} */
+export function split(line) {
+  const [, blanks, slashes, word, rest] = SLASHED.exec(line) ?? [];
+  if (slashes?.length === 1) return { word: word.toLowerCase(), rest: rest.trim() };
+  return { text: slashes ? blanks + line.slice(blanks.length + 1) : line };
+}
+
+/** What a person types to post `text`. @param {string} text */
+export const asTyped = (text) => text.replace(SLASHED, "$1/$2$3$4");
+
+/**
+ * The text to post for `line`, in a field that runs no commands. For a command, it throws an error with a hint.
+ * @param {string} line @param {string} how ends the sentence "A command cannot be …" @returns {string}
+ */
+export function textOnly(line, how) {
+  const { text } = split(line);
+  if (text === undefined) throw new Error(`A command cannot be ${how}. Begin with // to send this text.`);
+  return text;
+}
+
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
 // {wish, user, words} for something that the page does, {ofBot, words} for the command of a bot, or {wrong} with a hint.
-export function parse(line) {
-  // The words for a bot may be secret. So neither a capital, nor a space in front, nor a file makes a message of them.
-  const [, escape, typed = "", words = ""] = /^\s*(\/?)\/([\w-]+)(?:\s+([^]*))?$/.exec(withoutTags(line)) ?? [];
-  const ofBot = typed.toLowerCase();
-  if (home.commands.has(ofBot)) {
-    if (escape) return { text: line.replace(`//${typed}`, `/${typed}`) };
-    return line === withoutTags(line) ? { ofBot, words } : { wrong: `/${ofBot} takes no files.` };
-  }
-  // A path such as /etc/hosts is no command.
-  const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
-  // Only before what would be a command is the first slash an escape.
-  if (!word) return { text: line.replace(/^\/(?=\/[a-z]+(\s|$))/, "") };
+export function parse(line, hasFiles = false) {
+  const { word, rest, text } = split(line);
+  if (text !== undefined) return { text };
+  const command = home.commands.has(word) ? { ofBot: word, words: rest } : builtIn(word, rest);
+  return hasFiles && !command.wrong && command.text === undefined ? { wrong: `/${word} takes no files.` } : command;
+}
+
+function builtIn(word, rest) {
   const found = addressed(rest.replace(/^@/, ""));
   const { user, more, rivals = doubted(rest, found, word !== "msg") } = found;
   const wrong = rivals ? `That can mean @${rivals.join(" or @")}. Give one of these, with its @.` : `/${word} needs the name of a user.`;
@@ -100,11 +120,13 @@ export function parse(line) {
       return ofUser({ type: "MODE", content: { change: { member: user } } });
     case "invite":
       return ofUser({ wish: word, user });
-    case "call":
     case "help":
+    case "?":
+      return { wish: "help" };
+    case "call":
     case "mute":
     case "unmute":
-      return { wish: word };
+      return rest ? { wrong: `/${word} takes no text.` } : { wish: word };
     case "remind":
       return { wish: word, words: rest };
     case "later":

@@ -8,7 +8,7 @@ import { warn } from "../shell/notice.js";
 import { Formatting, tool } from "./formatting.js";
 import { drafted } from "./quoted.js";
 import { confirmed } from "../widgets/dialog.js";
-import { withFiles } from "./commands.js";
+import { asTyped, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
 import { emojiNames, withEmoji } from "../text/emoji.js";
 import { keepForUser, ofUser, pairs } from "../model/memory.js";
@@ -23,7 +23,7 @@ const SUGGESTED_MAX = 8;
 const EVERYBODY = { here: "everybody who is here now", channel: "everybody who has this room" };
 
 // A mention, or the user of a command: up to four words.
-const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/u;
+const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/iu;
 
 // This narrow space ends a chosen name, so that no display name can take the mention away: src/domain/mentions/exact.rs.
 const exact = (name) => `@${name}${people.isTeam ? "\u2005" : " "}`;
@@ -84,7 +84,7 @@ export class Composer {
     form.querySelector(".editing button").onclick = () => this.#cancelEdit();
     field.oninput = () => {
       this.#changed();
-      if (!this.#edit && /^[^/]/.test(field.value)) hooks.types();
+      if (!this.#edit && split(field.value).text) hooks.types();
     };
     field.onkeydown = (event) => this.#onKey(event);
     // Unlike a draft, an edit is not stored.
@@ -124,9 +124,10 @@ export class Composer {
 
   // Shows `text` in place of the draft, until the user cancels, or `save(text)` is called. If the user empties it, `remove()` is called instead.
   edit(text, save, remove) {
-    this.#show(text, { original: text, save, remove });
+    const original = asTyped(text);
+    this.#show(original, { original, save, remove });
     this.field.focus();
-    this.field.setSelectionRange(text.length, text.length);
+    this.field.setSelectionRange(original.length, original.length);
   }
 
   // Adds the link to a message to the text, on a line of its own.
@@ -190,11 +191,18 @@ export class Composer {
       if (edit?.remove) this.#removeEdited();
       return;
     }
-    if (edit) {
-      this.#showDraft();
-      edit.save(text);
-    } else if (this.hooks.say(files.length > 0 ? withFiles(files.map(({ note }) => note), text) : text, files)) this.#clear(room);
+    if (edit) this.#saveEdit(text);
+    else if (this.hooks.say(text, files)) this.#clear(room);
     this.#changed();
+  }
+
+  #saveEdit(line) {
+    try {
+      this.#edit.save(textOnly(line, "the new text of a message"));
+      this.#showDraft();
+    } catch ({ message }) {
+      warn(message);
+    }
   }
 
   #clear(room) {

@@ -4,7 +4,7 @@ import { callIn } from "./calls.js";
 import { remindOf } from "./timers.js";
 import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
-import { actionOf, reply, rootOf, wordsOf } from "./commands.js";
+import { actionOf, reply, rootOf, withFiles, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
 import { copyLink, linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
@@ -34,7 +34,8 @@ export function send(room, text, root, uploads = [], isInRoom = false) {
   }
   withEmoji(text).then((words) => {
     if (session !== chat.session) return;
-    const whole = root ? reply(root, words, isInRoom) : words;
+    const said = uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words;
+    const whole = root ? reply(root, said, isInRoom) : said;
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
     warnOfMissed(room, wordsOf(words));

@@ -152,7 +152,7 @@ export class ThreadPanel {
 
   #say(line, uploads) {
     const { text, to, wrong } = parse(line);
-    if (to || !text) {
+    if (to || text === undefined) {
       warn(wrong ?? "A thread takes text and /me. Use this command in the room.");
       return false;
     }

@@ -8,7 +8,7 @@ import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { parse } from "./commands.js";
+import { asTyped, textOnly } from "./commands.js";
 import { linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
 
@@ -59,14 +59,13 @@ function timeFields(at, usual) {
 export function editTimer({ id, at, text, room_id: room, isTyped }, done) {
   const title = room ? "Send later" : "Remind me";
   const sheet = new Sheet(title);
-  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: true, value: text, autofocus: text === "" });
+  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: true, value: id && room ? asTyped(text) : text, autofocus: text === "" });
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
     if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
-    // "/msg bob …" must not go to the whole room.
-    if (room && parse(words.value).text !== words.value) throw new Error("A command cannot be sent later.");
-    const wish = { at: chosen(), text: await withEmoji(words.value.trimEnd()) };
+    const line = words.value.trimEnd();
+    const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", ...wish }, room);
     sheet.dialog.close();

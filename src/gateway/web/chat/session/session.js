@@ -174,8 +174,9 @@ export class Session {
   }
 
   // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused".
-  change(type, room, content) {
-    return this.#request({ kind: "change", message: { type, room_id: room, content } });
+  // An `asker` gets the refusal instead, as in `inquire`.
+  change(type, room, content, asker = undefined) {
+    return this.#request({ kind: "change", message: { type, room_id: room, content }, asker });
   }
 
   #request(request) {

@@ -4,7 +4,7 @@ import { proposal } from "../account/user_name.js";
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
 import { runCommand } from "../messages/bot_commands.js";
-import { parse } from "../messages/commands.js";
+import { parse, split } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
 import { $, NARROW, hasAttention } from "../widgets/dom.js";
@@ -157,7 +157,7 @@ export function openAnother() {
 const WRITING_MS = 10_000;
 let typedAt = -Infinity;
 addEventListener("input", ({ target }) => {
-  if (target.matches("textarea") && /^[^/]/.test(target.value)) typedAt = performance.now();
+  if (target.matches("textarea") && split(target.value).text) typedAt = performance.now();
 });
 
 /** The user has lost the open room. Words for a private room must not reach another one, so a user who is writing goes on in the own notes. */
@@ -252,14 +252,19 @@ export async function uninvite(user) {
   chat.roster.refresher.soon();
 }
 
-function grant(wish, user, words) {
+/** @param {string} [wish] @returns {string | undefined} why the page cannot grant it */
+function refusalOf(wish) {
+  if (!wish || wish === "help") return undefined;
+  if (!chat.roster.isKept) return `/${wish} needs an account, on servers that keep its rooms.`;
+  return wish === "call" && $("start-call").hidden ? "No call can be started here. An admin names the meeting service under “Administration”." : undefined;
+}
+
+function grant(wish, user, words, refuse) {
   const { present, roster } = chat;
   if (wish === "help") showDialog($("help"));
-  else if (!roster.isKept) warn(`/${wish} needs an account, on servers that keep its rooms.`);
   else if (wish === "remind") editTimer({ text: words, isTyped: true });
-  else if (wish === "call" && $("start-call").hidden) warn("No call can be started here. An admin names the meeting service under “Administration”.");
   else if (wish === "call") $("start-call").click();
-  else if (wish === "invite") invite(present, [user]).catch(({ reason }) => warn(`Not invited: ${reason}.`));
+  else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(`Not invited: ${reason}.`));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
 
@@ -277,19 +282,29 @@ async function lookUp(name) {
 
 // Returns whether the line was accepted.
 function obey(line, uploads) {
-  const [, name] = /^\/(?:msg|kick|op|deop|invite)\s+@?(\S+)\s+\S/.exec(line) ?? [];
+  const { word, rest } = split(line);
+  const name = ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
   if (name && !isLookedUp && chat.session.hasMembers && chat.session.isOnline) {
     lookUp(name);
     return false;
   }
-  const { text, to, type, content, wish, user, words, ofBot, wrong } = parse(line);
+  const { text, to, type, content, wish, user, words, ofBot, wrong = refusalOf(wish) } = parse(line, uploads.length > 0);
+  if (wrong) {
+    warn(wrong);
+    return false;
+  }
+  const room = chat.present;
+  const refuse = (reason) => {
+    warn(reason);
+    if (chat.present === room && composer.isIdle) composer.append(line);
+  };
+  const change = (id, wanted) => new Promise((resolve, reject) => act(chat.session.change(type, id, wanted, { resolve, reject }))).catch(({ reason }) => refuse(reason));
   if (ofBot) runCommand(ofBot, words, composer);
-  if (wrong) warn(wrong);
-  if (wish) grant(wish, user, words);
-  if (type === "RENAME") proposal(words).then((name) => chat.session && act(chat.session.change(type, undefined, { name })));
-  else if (type) act(chat.session.change(type, type === "AWAY" ? undefined : chat.present.id, content));
+  if (wish) grant(wish, user, words, refuse);
+  if (type === "RENAME") proposal(words).then((name) => chat.session && change(undefined, { name }));
+  else if (type) change(type === "AWAY" ? undefined : room.id, content);
   if (to) talkTo(to);
-  if (!text) return !wrong;
+  if (!text && uploads.length === 0) return true;
   toEnd();
   return send(chat.present.id, text, undefined, uploads);
 }
