@@ -167,6 +167,7 @@ class Dialogs(Case):
         self.assertRaises(AssertionError, bob.ask, "JOIN_ROOM", room_id="plans")
         page.type("#field", "/invite nobody" + ENTER)
         page.wait_for("#notice", "no account")
+        page.js("document.querySelector('#field').value = ''")
         page.type("#field", "/invite bob" + ENTER)
         page.wait_for("#notice", "You invited")
         bob.ask("JOIN_ROOM", room_id="plans")
