@@ -1,4 +1,4 @@
-"""A link to a message is drawn as that message, for those who may read it. Quoting and forwarding post such links."""
+"""A link to a message is drawn as that message, for those who may read it. So is a quotation."""
 
 from tests.browser.test_parts import agree, fill
 from tests.browser.test_writing import ALL, BACKSPACE
@@ -24,7 +24,7 @@ def use(page, selector, name):
     page.click(f".menu [name={name}]")
 
 
-class Links(Case):
+class LinksCase(Case):
     def setUp(self):
         self.servers = self.cluster(["127.0.0.1"], "--guests", "no")
         for name, role in (("ann", "member"), ("bob", "member"), ("root", "admin")):
@@ -40,11 +40,13 @@ class Links(Case):
         page = self.page
 
         def is_shown():
-            shown = [page.texts("#messages .linked .words, #messages .gone"), len(page.texts("#messages .body > a"))]
+            shown = [page.texts("#messages .linked .words, #messages .absent"), len(page.texts("#messages .body > a"))]
             return shown == [cards, links] or page.js(LATER)
 
         page.until(f"the cards are {cards}", is_shown)
 
+
+class Links(LinksCase):
     def test_only_readers_see_a_linked_message(self):
         page, bob = self.page, self.bob
         bob.ask("CREATE", room_id="board", content={"members": ["ann"]})
@@ -75,7 +77,7 @@ class Links(Case):
         page.log_in("ann", PASSWORD)
         page.wait_for("#messages .body", "lunch")
         use(page, "#messages .message", "quote")
-        page.until("the field has the link", lambda: page.js("return document.querySelector('#field').value") == self.link(said) + "\n")
+        page.wait_for("#composer .linked", "lunch at noon?")
         page.type("#field", "yes" + ENTER)
         page.wait_for("[data-state=safe] .linked", "lunch at noon?")
         page.picture("quotation")

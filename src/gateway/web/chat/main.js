@@ -289,8 +289,9 @@ const handlers = {
   inquiry: ({ asker, content, error }) => (error ? asker.reject(error) : asker.resolve(content)),
   refused: ({ reason, chat: unsent }) => {
     if (reason) warn(reason);
-    // A refused message says so itself, but its thread may be closed.
+    // A refused message says so itself, but its thread or its room may be closed.
     else if (rootOf(unsent?.text ?? "")) warn(`A reply in ${go.titleOf(unsent.room)} was not sent: ${unsent.failure}. It waits in its thread.`);
+    else if (unsent?.text && unsent.room !== chat.present.id) warn(`A message in ${go.titleOf(unsent.room)} was not sent: ${unsent.failure}.`);
   },
   changed: (event) => {
     if (event.what === "RENAME") onRenamed(event.name, event.content.name);

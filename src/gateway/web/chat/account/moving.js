@@ -1,6 +1,7 @@
 // The page follows its account to another site. A browser keeps every URL in its history, so the URL has only a code that works once,
 // and the drafts are encrypted: src/server/replicated_log/login/move_code.rs.
 
+import { referenceIn } from "../messages/commands.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser, pairs } from "../model/memory.js";
 import { newToken } from "../session/errands.js";
 import { forgetSlots, unsentOf } from "../session/slots.js";
@@ -8,7 +9,7 @@ import { askAnyServer } from "../session/stranger.js";
 import { element } from "../widgets/dom.js";
 import { resetAddress } from "../widgets/layers.js";
 
-/** @typedef {{drafts?: [string, string][], last?: string}} Luggage The unsent texts by room, and the open room. */
+/** @typedef {{drafts?: [string, string][], quotes?: [string, string][], last?: string}} Luggage The unsent texts and their quotations by room, and the open room. */
 
 const ARRIVAL = /^#arrive=(([\w-]+)\.[\w.]+):([\w-]+)$/;
 // The page of a site that runs version 0.5 sends its token.
@@ -61,7 +62,9 @@ export async function followAccount(name, token, reason) {
   if (!key) return false;
   const drafts = pairs(ofUser(name).drafts);
   for (const { room, text } of unsentOf(name).reverse()) drafts.set(room, `${text.split("\x01").at(-1)}\n${drafts.get(room) ?? ""}`.trim());
-  const luggage = await encrypt({ drafts: [...drafts], last: ofUser(name).last }, key);
+  const quotes = pairs(ofUser(name).quotes);
+  for (const { room, text } of unsentOf(name)) if (referenceIn(text) && !quotes.has(room)) quotes.set(room, referenceIn(text));
+  const luggage = await encrypt({ drafts: [...drafts], quotes: [...quotes], last: ofUser(name).last }, key);
   // Only one code works. If another tab has already left with the drafts, its login counts for this tab, too.
   const hash = ofUser(name).token === token ? `#arrive=${code}:${luggage}` : "";
   keepForAll({ stays: false, moved: { name, url } });
@@ -78,7 +81,8 @@ export const newHomeOf = (name) => (ofAll().moved?.name === name ? ofAll().moved
 const isTaken = (name) => ofAll().stays && ofAll().name !== name;
 
 /** @param {string} name @param {string | undefined} token @param {Luggage} luggage */
-function unpack(name, token, { drafts, last }) {
+function unpack(name, token, { drafts, quotes, last }) {
+  keepForUser(name, { quotes: [...pairs(ofUser(name).quotes), ...pairs(quotes)] });
   keepForUser(name, { hasAccount: true, drafts: [...pairs(ofUser(name).drafts), ...pairs(drafts)], last, ...(token && { token, usedAt: Date.now() }) });
   keepForAll({ name, stays: true });
   hasJustCome = true;

@@ -1,6 +1,8 @@
 // The list of what the user has put aside: first reminders and messages that wait for their time, and then saved messages.
 
+import { withQuote } from "../messages/commands.js";
 import { linkIn } from "../messages/jump.js";
+import { chainOf, lookUp } from "../messages/linked.js";
 import { mark, tried } from "../messages/marking.js";
 import { drafted, quoted } from "../messages/quoted.js";
 import { editTimer, remindOf, timers } from "../messages/timers.js";
@@ -16,8 +18,13 @@ import { firstPages, revisions } from "./loading.js";
 
 /** @typedef {import("../messages/timers.js").Timer & {at: number}} Timer @typedef {import("../messages/quoted.js").Chat} Chat */
 
-/** @param {Timer} timer @returns {number | undefined} the index of the message of which it reminds */
-const subjectOf = ({ text, room_id: room }) => (room ? undefined : (linkIn(/#[^#\s]*$/.exec(text)?.[0] ?? "") || undefined)?.seq);
+/** @param {Timer} timer @returns {Promise<number | undefined>} the index of the message of which it reminds */
+async function subjectOf({ text, room_id: room, quote: reference }) {
+  if (room) return undefined;
+  if (!reference) return (linkIn(/#[^#\s]*$/.exec(text)?.[0] ?? "") || undefined)?.seq;
+  const source = { question: { reference } };
+  return (chainOf(source) ?? (await lookUp(source)).chain)[0].seq;
+}
 
 /** @param {Timer} timer */
 function timerEntry(timer) {
@@ -25,14 +32,14 @@ function timerEntry(timer) {
   const label = `${shortTime(at)} · ${room ? `To ${isolated(titleOf(room))}` : "Reminder"}`;
   const cancel = async () => (!room || (await confirmed("Delete this message before it is sent?", "Delete"))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
-  return entry({ label, open, actions: [["edit", "Change", open], ["delete", "Delete", cancel]] }, drafted(text));
+  return entry({ label, open, actions: [["edit", "Change", open], ["delete", "Delete", cancel]] }, drafted(withQuote(timer.quote, text)));
 }
 
 /** @param {Chat} said */
 function savedEntry(said) {
-  const { room_id: id, seq, sender_id: sender } = said;
+  const { room_id: id, seq, sender_id: sender, content: text } = said;
   /** @type {import("./entry.js").Action[]} */
-  const actions = [["later", "Remind me of this", () => remindOf(id, { sender, seq })], ["tick", "Done: remove from this list", () => mark(id, "saved", seq, true)]];
+  const actions = [["later", "Remind me of this", () => remindOf(id, { sender, seq, text })], ["tick", "Done: remove from this list", () => mark(id, "saved", seq, true)]];
   return entry({ label: `Saved in ${isolated(titleOf(id))}`, open: () => follow({ id, seq }), actions }, quoted(said));
 }
 
@@ -48,7 +55,7 @@ export const laterList = () => ({
     const [{ timers: waiting = [] }, { found, hasMore }] = await Promise.all([ask("TIMER", { kind: "list" }), firstPages("MARKED", pages)]);
     await learnTitles(waiting.flatMap((timer) => timer.room_id ?? []));
     // A saved message that has a reminder is listed once, with the time.
-    const timed = new Set(waiting.map(subjectOf));
+    const timed = new Set(await Promise.all(waiting.map(subjectOf)));
     const saved = found.filter(({ seq }) => !timed.has(seq));
     const rows = [...waiting.map((timer) => ({ shows: timer, build: () => timerEntry(timer) })), ...saved.map((said) => ({ shows: said, build: () => savedEntry(said) }))];
     return { rows, hasMore };

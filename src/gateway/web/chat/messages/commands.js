@@ -10,21 +10,32 @@ export const action = (text) => `\u0001ACTION ${text}\u0001`;
 const withoutTags = (text) => text.replace(/^\u0001TAGS [^\u0001]*\u0001/, "");
 // The text of a notice or an invitation of an IRC client. Any other text is unchanged.
 export const withoutCommand = (text) => withoutTags(text).replace(/^\u0001(?:NOTICE )?([^]*)\u0001$/, "$1");
+// `text` with `tags` in front of those that it has.
+const tagged = (tags, text) => `\u0001TAGS ${tags}${text.startsWith("\u0001TAGS ") ? `;${text.slice(6)}` : `\u0001${text}`}`;
+// The tags that `text` begins with, and their delimiters.
+export const tagsOf = (text) => text.slice(0, text.length - withoutTags(text).length);
 // A reply in the thread of the message with the index `root`, which may also go to the room.
-export const reply = (root, text, isInRoom) =>
-  `\u0001TAGS +draft/reply=${root}${isInRoom ? ";+roundtable/in-room" : ""}${text.startsWith("\u0001TAGS ") ? `;${text.slice(6)}` : `\u0001${text}`}`;
+export const reply = (root, text, isInRoom) => tagged(`+draft/reply=${root}${isInRoom ? ";+roundtable/in-room" : ""}`, text);
+// The text of a quotation that has no comment. Older clients show only that.
+export const FORWARDED = "(forwarded message)";
+// A message that quotes another one, if there is a `reference`.
+export const withQuote = (reference, text) => (reference ? tagged(`+roundtable/quote=${reference}`, text || FORWARDED) : text);
+// The reference of an unsent message. The servers deliver the tag without it.
+export const referenceIn = (text) => /[ ;]\+roundtable\/quote=([^;\u0001]+)/.exec(tagsOf(text))?.[1];
 // The text of a message with `files` that has no caption. Older clients show only that.
 export const namesOf = (files) => files.map(({ name }) => name).join(", ");
 // A message with `files`, each {name}. It lacks their numbers.
 export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=\u0001${text.trim() ? text : namesOf(files)}`;
 // Such a message with the numbers of its `files`, each {number}.
-export const numbered = (text, files) => text.replace("files=", `files=${files.map(({ number }) => number)}`);
+export const numbered = (text, files) => text.replace("+roundtable/files=", `+roundtable/files=${files.map(({ number }) => number)}`);
 // The root of a reply that this page has written.
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // Whether a message has the tag +roundtable/`name`.
-export const hasTag = (text, name) => text.slice(6, Math.max(0, text.length - withoutTags(text).length - 1)).split(";").some((tag) => tag.split("=")[0] === `+roundtable/${name}`);
+export const hasTag = (text, name) => tagsOf(text).slice(6, -1).split(";").some((tag) => tag.split("=")[0] === `+roundtable/${name}`);
 // The words of a text, as its sender typed them.
 export const wordsOf = (text) => withoutCommand(actionOf(text) ?? text);
+// The same, but empty if they only stand in for its quotation or its `files`.
+export const commentOf = (text, files) => ([hasTag(text, "quote") && FORWARDED, files && namesOf(files)].includes(wordsOf(text)) ? "" : wordsOf(text));
 // The new topic, if a server has written that into the history.
 export const topicOf = (text) => /^\u0001TOPIC ([^]*)\u0001$/.exec(text)?.[1];
 // What the sender does, if the text says that; as in src/domain/chat_text.rs.

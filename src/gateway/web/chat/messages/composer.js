@@ -6,7 +6,9 @@ import { editTimer } from "./timers.js";
 import { home } from "../model/home.js";
 import { warn } from "../shell/notice.js";
 import { Formatting, tool } from "./formatting.js";
+import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
+import { subjectOf, withCopy } from "./quoting.js";
 import { confirmed } from "../widgets/dialog.js";
 import { asTyped, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
@@ -27,6 +29,8 @@ const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) 
 
 // This narrow space ends a chosen name, so that no display name can take the mention away: src/domain/mentions/exact.rs.
 const exact = (name) => `@${name}${people.isTeam ? "\u2005" : " "}`;
+// The mention that Quote puts into an empty field.
+const AUTHOR = /^@[\w-]+\u2005/;
 
 // The last search for the first word of a name.
 let searched = {};
@@ -59,9 +63,10 @@ export class Composer {
   // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
   #edits = new Map();
   #formatting;
+  #quotation = new DraftQuotation(() => this.#address(""));
   #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: "Preview" } });
 
-  // `hooks`: say(text, uploads) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
+  // `hooks`: say(text, {uploads, reference}) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
@@ -77,6 +82,7 @@ export class Composer {
     this.#formatting.bar.append(Object.assign(previewButton, { ariaPressed: "false" }));
     form.querySelector(".attach").after(this.#formatting.bar);
     field.before(this.#preview);
+    this.uploads.list.before(this.#quotation.node);
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
@@ -96,7 +102,7 @@ export class Composer {
   }
 
   get isIdle() {
-    return this.room !== "" && !this.#edit && this.field.value === "";
+    return this.room !== "" && !this.#edit && this.field.value === "" && this.#quotation.isEmpty;
   }
 
   // Shows the draft for a room or a thread.
@@ -106,6 +112,7 @@ export class Composer {
     this.#keepEdit();
     Object.assign(this, { room: id, user: me });
     this.uploads.open(id);
+    this.#quotation.open(me, id);
     const edit = this.#edits.get(`${me} ${id}`);
     if (edit) this.#show(...edit);
     else this.#showDraft();
@@ -119,6 +126,7 @@ export class Composer {
     this.#keepEdit();
     Object.assign(this, { room: "", user: "" });
     this.uploads.close();
+    this.#quotation.open("", "");
     this.#show("", null);
   }
 
@@ -130,9 +138,44 @@ export class Composer {
     this.field.setSelectionRange(original.length, original.length);
   }
 
-  // Adds the link to a message to the text, on a line of its own.
-  quote(link) {
-    this.append(`${link}\n`);
+  // Makes `message` of `room` the quotation of the draft. Servers without quotations get a copy in the text.
+  quote({ id, isConversation }, message) {
+    if (this.#edit) return warn("Finish or cancel your edit first.");
+    const { room } = this;
+    const { disabled, bot } = people.accounts.get(message.sender) ?? {};
+    this.#address(message.isMine || isConversation || disabled || bot ? "" : exact(message.sender));
+    const answer = subjectOf(id, message).then(({ original, reference }) => {
+      if (reference) return reference;
+      if (room !== this.room || this.#edit) throw new Error("You have left the draft.");
+      return void this.append(`${withCopy(original)}\n`);
+    });
+    return this.#quotation.expect(answer.catch((error) => void warn(`Nothing was quoted. ${error.message}`)));
+  }
+
+  // Puts `mention` into a field that is empty, or has only the mention for an earlier quotation.
+  #address(mention) {
+    if (this.field.value.replace(AUTHOR, "") === "") this.field.value = mention;
+    this.field.focus();
+    this.#changed();
+  }
+
+  // The line to send. Undefined if it is a command beside a quotation, or if that has no reference yet: `again` is called once it has.
+  #line(again) {
+    const [{ room, field: { value } }, { isEmpty, request }] = [this, this.#quotation];
+    if (this.#edit || isEmpty) return value.trimEnd();
+    if (request) {
+      if (!chat.session.isOnline) warn("The quotation needs a connection. Your message stays in the field until then.");
+      request.then(() => room === this.room && value === this.field.value && this.#quotation.reference && again());
+      return undefined;
+    }
+    try {
+      // A command that is typed after the author's mention must not be posted either.
+      const [mention = ""] = AUTHOR.exec(value) ?? [];
+      const text = textOnly(value.slice(mention.length).trimEnd(), "sent with a quotation");
+      return mention ? mention + text : value.trimEnd();
+    } catch ({ message }) {
+      return void warn(message);
+    }
   }
 
   // Adds `words` to the text, on a line of their own.
@@ -144,11 +187,12 @@ export class Composer {
   // The draft stays until the servers have the timer.
   sendLater() {
     this.#formatting.endTyping();
-    const { room, field: { value: text } } = this;
+    const [{ room, field: { value } }, text] = [this, this.#line(() => this.sendLater())];
+    if (text === undefined) return;
     if (this.uploads.present.length > 0) warn("A message with files cannot be sent later.");
     else {
-      editTimer({ room_id: room, text }, () => {
-        if (pairs(ofUser(this.user).drafts).get(room) === text) this.#clear(room);
+      editTimer({ room_id: room, text, quote: this.#quotation.reference }, () => {
+        if ((pairs(ofUser(this.user).drafts).get(room) ?? "") === value) this.#clear(room);
         this.#draw();
       });
     }
@@ -181,18 +225,20 @@ export class Composer {
 
   #send() {
     this.#formatting.endTyping();
-    const text = this.field.value.trimEnd();
+    const text = this.#line(() => this.#send());
+    if (text === undefined) return;
     const { room } = this;
     // A command may open a dialog, or another room.
     this.field.focus();
     const edit = this.#edit;
     const files = edit ? [] : this.uploads.present;
-    if (text === "" && files.length === 0) {
+    const reference = edit ? undefined : this.#quotation.reference;
+    if (text === "" && files.length === 0 && !reference) {
       if (edit?.remove) this.#removeEdited();
       return;
     }
     if (edit) this.#saveEdit(text);
-    else if (this.hooks.say(text, files)) this.#clear(room);
+    else if (this.hooks.say(text, { uploads: files, reference })) this.#clear(room);
     this.#changed();
   }
 
@@ -208,6 +254,7 @@ export class Composer {
   #clear(room) {
     this.#keep(room, "");
     this.uploads.clear(room);
+    this.#quotation.set(room, undefined);
     if (room === this.room) this.field.value = "";
   }
 

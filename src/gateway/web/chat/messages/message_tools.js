@@ -84,7 +84,7 @@ export class Tools {
       offered.reply && ["reply", "Reply in a thread", () => hooks.reply(message)],
       offered.edit && ["edit", "Edit", () => hooks.edit(message)],
       offered.react && hooks.quote && ["quote", "Quote", () => hooks.quote(message)],
-      offered.copy && ["forward", "Forward", async () => (await import("./forward.js")).forward(room.id, message.seq)],
+      offered.copy && ["forward", "Forward", async () => (await import("./forward.js")).forward(room.id, message)],
       ...hooks.marks(message),
       ["text", "Copy text", () => copyText(wordsOf(message.text))],
       offered.copy && ["copy", "Copy link", async () => (await hooks.copy(message)) && say("The link is copied.")],

@@ -4,7 +4,7 @@ import { callIn, callView, isRecent } from "./calls.js";
 import { cardOf, home } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
-import { actionOf, hasTag, namesOf, wordsOf } from "./commands.js";
+import { actionOf, commentOf, hasTag, namesOf, wordsOf } from "./commands.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { withoutStyles } from "../text/irc_styles.js";
@@ -37,7 +37,7 @@ export class MessageView {
   #shown = {};
   #length;
   #found;
-  #cards;
+  #cards = new Cards();
   #chips = new Map();
 
   /**
@@ -77,9 +77,9 @@ export class MessageView {
 
   /** Draws the words, if they or what they name have changed. */
   showBody() {
-    const { text, at } = this.message;
-    if (this.#differs("links", text, home.hasStamps)) this.#cards = new Cards(text ?? "");
-    if (this.#differs("body", text, home.meeting, this.#cards, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
+    const { text, at, seq } = this.message;
+    if (this.#differs("links", text, text && hasTag(text, "quote") && seq, home.hasStamps)) this.#cards.read(text ?? "", this.room.id, seq);
+    if (this.#differs("body", text, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
     this.#cards.dress(this.body);
   }
 
@@ -100,12 +100,12 @@ export class MessageView {
       body.replaceChildren("This message was deleted.");
       return;
     }
-    const call = callIn(text);
+    const call = !this.#cards.quotation && callIn(text);
     if (call) {
       body.replaceChildren(callView(call, message.at));
       return;
     }
-    const words = wordsOf(text);
+    const words = this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text);
     showWords(body, words, room.me, this.#length);
     markWords(body, this.#found);
     const isWhole = withoutStyles(words).length <= this.#length;
@@ -127,7 +127,7 @@ export class MessageView {
     const files = isThere && details.files;
     if (files) this.files ??= filesView(files);
     const named = files || message.files;
-    this.body.hidden = Boolean(named) && wordsOf(message.text) === namesOf(named);
+    this.body.hidden = Boolean(named) && !this.#cards.quotation && wordsOf(message.text) === namesOf(named);
     const parts = [
       files && this.files,
       message.files && this.#uploads(state),

@@ -4,9 +4,9 @@ import { callIn } from "./calls.js";
 import { remindOf } from "./timers.js";
 import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
-import { actionOf, reply, rootOf, withFiles, wordsOf } from "./commands.js";
+import { actionOf, commentOf, reply, rootOf, withFiles, withQuote, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
-import { copyLink, linkTo } from "./jump.js";
+import { copyLink } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
@@ -23,10 +23,12 @@ export function changeUnsent(change) {
 }
 
 /**
- * @param {string} room @param {string} text @param {number} [root] of its thread @param {import("../files/uploads.js").Upload[]} [uploads]
- * @param {boolean} [isInRoom] whether a reply also goes to the room @returns {boolean} whether it was accepted
+ * @param {string} room @param {string} text
+ * @param {{root?: number, isInRoom?: boolean, uploads?: import("../files/uploads.js").Upload[], reference?: string}} [parts]
+ * The root of its thread, whether that reply also goes to the room, its files, and its quotation.
+ * @returns {boolean} whether it was accepted
  */
-export function send(room, text, root, uploads = [], isInRoom = false) {
+export function send(room, text, { root, isInRoom, uploads = [], reference } = {}) {
   const { session } = chat;
   if (session.unsent.isFull) {
     warn("Too many messages wait for a server. Wait a moment.");
@@ -34,7 +36,7 @@ export function send(room, text, root, uploads = [], isInRoom = false) {
   }
   withEmoji(text).then((words) => {
     if (session !== chat.session) return;
-    const said = uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words;
+    const said = withQuote(reference, uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words);
     const whole = root ? reply(root, said, isInRoom) : said;
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
@@ -57,7 +59,7 @@ const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && 
 
 const removeMessage = (room, { id, seq }) => act(chat.session.change("DELETE", room, { target: id, index: seq }));
 
-function edit(composer, room, message, text = wordsOf(message.text)) {
+function edit(composer, room, message, text = commentOf(message.text)) {
   composer.edit(text, async (typed) => {
     if (typed === wordsOf(message.text ?? "")) return;
     try {
@@ -103,13 +105,13 @@ export async function pickReaction(id, message, button) {
 }
 
 /** @returns {import("../widgets/dialog.js").Item[]} the ways to mark a message of the open room */
-function marksOf({ sender, seq }) {
+function marksOf({ sender, seq, text }) {
   const room = chat.present;
   const [isPinned, isSaved] = [room.detailsOf(seq)?.pinned === true, home.saved.has(seq)];
   return [
     isWritable() && ["pin", isPinned ? "Unpin" : "Pin for everybody", () => pin(room.id, seq, isPinned)],
     ["save", isSaved ? "Remove from saved" : "Save for later", () => mark(room.id, "saved", seq, isSaved)],
-    ["later", "Remind me of this", () => remindOf(room.id, { sender, seq })],
+    ["later", "Remind me of this", () => remindOf(room.id, { sender, seq, text })],
     room.shows({ seq }) && ["unread", "Mark as unread", () => markUnread(room, seq)],
   ].filter((item) => item && home.isKept);
 }
@@ -152,7 +154,7 @@ export function messageHooks(composer, openThread) {
     reply: openThread,
     edit: (message) => edit(composer, chat.present.id, message),
     copy: ({ seq }) => copyLink(chat.present.id, seq),
-    quote: async ({ seq }) => composer.quote(await linkTo(chat.present.id, seq)),
+    quote: (message) => composer.quote(chat.present, message),
     remove: (message) => removeMessage(chat.present.id, message),
   };
 }

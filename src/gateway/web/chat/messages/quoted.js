@@ -6,7 +6,8 @@ import { Room } from "../model/rooms.js";
 import { chat } from "../model/state.js";
 import { atomsOf } from "../text/markdown.js";
 import { dayOf, shortTime } from "../text/times.js";
-import { noteUpdate } from "./linked.js";
+import { tagsOf, withQuote } from "./commands.js";
+import { lookUp, noteUpdate } from "./linked.js";
 
 /** @typedef {{room_id: string, seq: number, sender_id: string, timestamp: number, content: string}} Chat */
 
@@ -35,7 +36,7 @@ function nearTo(text, found) {
   const near = found - BEFORE_FOUND;
   const start = near + text.slice(near, found).search(/(?<=\s)|$/);
   const atom = atomsOf(text).find(({ from, to }) => from < start && start < to);
-  return atom?.tag === "pre" ? `\`\`\`\n… ${text.slice(start)}` : `… ${text.slice(atom?.from ?? start)}`;
+  return tagsOf(text) + (atom?.tag === "pre" ? `\`\`\`\n… ${text.slice(start)}` : `… ${text.slice(atom?.from ?? start)}`);
 }
 
 /** @param {HTMLElement} node @param {() => void} draw */
@@ -70,6 +71,16 @@ export function drafted(text) {
   const message = { key: "drafted", sender: room.me, at: 0, text };
   const view = new MessageView(message, room, {});
   return drawnEachFrame(element("div", { className: "drafted" }, view.body), () => view.showBody());
+}
+
+export const OUTSIDERS = "Some recipients do not have access to this message. They will only see that you have quoted something.";
+
+/** The card of a quotation that is not sent yet. @param {string} reference @param {string} [id] of a room: it warns if some readers there cannot see the card */
+export function previewOf(reference, id) {
+  const warning = element("p", { className: "outsiders", role: "status" });
+  if (id) lookUp({ question: { reference, readers_of: id } }).then(({ hasOutsiders }) => hasOutsiders && warning.append(OUTSIDERS));
+  // A link in the card must not lead away from what the user is writing.
+  return element("div", { className: "cited" }, Object.assign(drafted(withQuote(reference, "")), { onclick: () => false }), warning);
 }
 
 /** Call it for each frame: names, photos and linked messages arrive later. */

@@ -60,7 +60,7 @@ export class ThreadPanel {
 
   constructor() {
     this.composer = new Composer($("thread-composer"), {
-      say: (line, uploads) => this.#say(line, uploads),
+      say: (line, parts) => this.#say(line, parts),
       types: () => tellTyping(this.thread.id, this.thread.root),
       editLast: () => editLast(this.composer, this.thread),
     });
@@ -150,14 +150,14 @@ export class ThreadPanel {
     chat.roster.refresher.soon();
   }
 
-  #say(line, uploads) {
+  #say(line, parts) {
     const { text, to, wrong } = parse(line);
     if (to || text === undefined) {
       warn(wrong ?? "A thread takes text and /me. Use this command in the room.");
       return false;
     }
     this.timeline.toEnd();
-    const isSent = send(this.thread.id, text, this.thread.root, uploads, $("also").checked);
+    const isSent = send(this.thread.id, text, { ...parts, root: this.thread.root, isInRoom: $("also").checked });
     $("also").checked &&= !isSent;
     return isSent;
   }

@@ -1,18 +1,20 @@
 // The dialog that sets or changes a reminder, or a message for later.
 
 import { nameOf } from "../model/people.js";
-import { ask, chat } from "../model/state.js";
+import { ask } from "../model/state.js";
 import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
 import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { asTyped, textOnly } from "./commands.js";
+import { FORWARDED, asTyped, textOnly } from "./commands.js";
 import { linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
+import { previewOf } from "./quoted.js";
+import { subjectOf } from "./quoting.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string, isTyped?: boolean}} Timer A new one has no id, and a reminder has no room. A typed text is nowhere else. */
+/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, isTyped?: boolean}} Timer A new one has no id, and a reminder has no room. A typed text is nowhere else. */
 
 const MINUTE_MS = 60_000;
 const MORNING_HOUR = 9;
@@ -56,18 +58,19 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text, room_id: room, isTyped }, done) {
+export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped }, done) {
+  const text = quote && stored === FORWARDED ? "" : stored;
   const title = room ? "Send later" : "Remind me";
   const sheet = new Sheet(title);
-  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: true, value: id && room ? asTyped(text) : text, autofocus: text === "" });
+  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value: id && room ? asTyped(text) : text, autofocus: text === "" });
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
     if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
-    const line = words.value.trimEnd();
+    const line = words.value.trimEnd() || (quote ? FORWARDED : "");
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
-    else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", ...wish }, room);
+    else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);
     sheet.dialog.close();
     done?.();
     const outcome = `${room ? "The message will be sent" : "You will be reminded"} on ${shortTime(wish.at)}. You can change that under “Later”.`;
@@ -75,14 +78,14 @@ export function editTimer({ id, at, text, room_id: room, isTyped }, done) {
     if (room) warnOfMissed(room, wish.text, `${outcome} `);
     return undefined;
   };
-  sheet.show(title, () => [form({ name: "timer", verb: id ? "Save" : title, className: "primary" }, [labelled(room ? "Message" : "Of what", words), ...fields], save)]);
+  sheet.show(title, () => [quote ? previewOf(quote, room) : "", form({ name: "timer", verb: id ? "Save" : title, className: "primary" }, [labelled(room ? "Message" : "Of what", words), ...fields], save)]);
 }
 
 /**
- * The reminder has a link in place of the text, which must not outlast its deletion.
- * @param {string} id of its room @param {{sender: string, seq: number}} message
+ * The reminder quotes the message, or else has a link to it. A copy of the text would outlast its deletion.
+ * @param {string} id of its room @param {import("./quoting.js").Message} message
  */
-export async function remindOf(id, { sender, seq }) {
-  const room = chat.rooms.get(id);
-  editTimer({ text: `The message from ${nameOf(sender)}${room && !room.isConversation ? ` in ${room.title}` : ""}: ${await linkTo(id, seq)}` });
+export async function remindOf(id, message) {
+  const quote = (await subjectOf(id, message).catch(() => undefined))?.reference;
+  editTimer({ quote, text: `The message from ${nameOf(message.sender)}${quote ? "" : `: ${await linkTo(id, message.seq)}`}` });
 }

@@ -281,7 +281,7 @@ async function lookUp(name) {
 }
 
 // Returns whether the line was accepted.
-function obey(line, uploads) {
+function obey(line, { uploads, reference }) {
   const { word, rest } = split(line);
   const name = ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
   if (name && !isLookedUp && chat.session.hasMembers && chat.session.isOnline) {
@@ -304,7 +304,7 @@ function obey(line, uploads) {
   if (type === "RENAME") proposal(words).then((name) => chat.session && change(undefined, { name }));
   else if (type) change(type === "AWAY" ? undefined : room.id, content);
   if (to) talkTo(to);
-  if (!text && uploads.length === 0) return true;
+  if (!text && uploads.length === 0 && !reference) return true;
   toEnd();
-  return send(chat.present.id, text, undefined, uploads);
+  return send(chat.present.id, text, { uploads, reference });
 }

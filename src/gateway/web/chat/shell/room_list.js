@@ -44,7 +44,8 @@ export function showRooms(rooms, present) {
   const folded = foldedOf(present.me);
   for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.textContent));
   // That of a thread is under room/root.
-  const drafts = new Set([...pairs(ofUser(present.me).drafts).keys()].map((key) => key.split("/")[0]));
+  const kept = ofUser(present.me);
+  const drafts = new Set([...pairs(kept.drafts).keys(), ...pairs(kept.quotes).keys()].map((key) => key.split("/")[0]));
   for (const room of rooms) {
     if (!links.has(room.id)) {
       const face = room.isPrivate ? [element("i", { className: "face" })] : [];

@@ -1,0 +1,46 @@
+// What Quote, Forward and a reminder take from a message: a reference to it, or a copy of its text.
+
+import { nameOf } from "../model/people.js";
+import { ask, chat } from "../model/state.js";
+import { withoutStyles } from "../text/irc_styles.js";
+import { atomsOf } from "../text/markdown.js";
+import { hasTag, wordsOf } from "./commands.js";
+import { linksIn, lookUp } from "./linked.js";
+import { PLACEHOLDERS } from "./linked_view.js";
+
+/** @typedef {import("./linked.js").Shown} Shown @typedef {{seq: number, sender: string, text: string}} Message */
+
+/** Rejects unless the user may read the message. @param {import("./linked.js").Source} source */
+export async function readable(source) {
+  const { chain: [original], ...rest } = await lookUp(source);
+  if (original.state !== "shown") throw new Error(PLACEHOLDERS[original.state]);
+  return { original, ...rest };
+}
+
+/**
+ * A forward without a comment stands for its original. In version 0.6.0 that was a bare link.
+ * @param {string} id of its room @param {Message} message
+ * @returns {Promise<{original: Shown, reference?: string}>} without a reference while some server or site has no quotations
+ */
+export async function subjectOf(id, { seq, sender, text }) {
+  const files = chat.rooms.get(id)?.detailsOf(seq)?.files;
+  const link = !files && !hasTag(text, "quote") && linksIn(text).find(({ href }) => href === wordsOf(text).trim());
+  /** @type {Shown} */
+  const original = link ? (await readable(link)).original : { state: "shown", id, seq, sender, text, files };
+  const { has_quotations: hasQuotations } = await ask("HOME").catch(() => ({}));
+  if (hasQuotations) return readable({ id: original.id, question: { message: original.seq } });
+  return { original };
+}
+
+/** `comment`, and below it the author and the text of a message. Only the mentions in `comment` notify. @param {Shown} original @param {string} [comment] */
+export function withCopy({ sender, text }, comment = "") {
+  /** @type {string} */
+  const words = withoutStyles(`${nameOf(sender)} wrote:\n${wordsOf(text)}`).replaceAll("\u2005", " ");
+  const blocks = atomsOf(words).filter(({ tag }) => tag === "pre");
+  const lines = words.replace(/\n/g, (_, at) => (blocks.some(({ from, to }) => from < at && at < to) ? "\n" : "\n> "));
+  const whole = `${comment}${comment && "\n"}> ${lines}`;
+  // Any word may be somebody's name.
+  const names = atomsOf(whole, Infinity, (name) => name[0] !== "#", () => ({ ids: [], chars: 1 })).filter(({ tag }) => tag === "name");
+  const starts = new Set(names.map(({ from }) => from));
+  return whole.replace(/[@＠]/g, (sign, at) => (at >= comment.length && starts.has(at) ? `\\${sign}` : sign));
+}
