@@ -5,12 +5,15 @@ from tests.browser.test_pictures import opened
 from tests.harness.browser import ENTER, PASSWORD
 from tests.harness.servers import Client
 
-# Holds back the bytes of uploads, until `release()` or a reload. With `release(true)` the server refuses them.
+# Holds back the bytes of uploads, until `release()` or a reload. From `release(true)` until `release()`, the server refuses them:
+# the page repeats an attempt that gets no answer, so each attempt has to be cut.
 HOLD = """
     const [{send}, held] = [XMLHttpRequest.prototype, []];
-    XMLHttpRequest.prototype.send = function (blob) { held.push((isCut) => send.call(this, isCut ? blob.slice(1) : blob)) };
+    XMLHttpRequest.prototype.send = function (blob) { held.push(() => this.send(blob)) };
     window.held = held;
-    window.release = (isCut) => { XMLHttpRequest.prototype.send = send; held.forEach((go) => go(isCut)) }"""
+    window.release = (isCut) => {
+        XMLHttpRequest.prototype.send = isCut ? function (blob) { send.call(this, blob.slice(1)) } : send;
+        held.splice(0).forEach((go) => go()) }"""
 KEPT = """
     return new Promise((resolve) => { indexedDB.open('roundtable.files').onsuccess = ({target}) => {
         target.result.transaction('files').objectStore('files').count().onsuccess = ({target}) => resolve(target.result) } })"""
@@ -62,7 +65,7 @@ class PendingFiles(TeamCase):
         page.wait_for(".message:last-child:has(.download)", "a reload")
         self.assertEqual(opened(page, ".message:last-child .download", "(bytes) => new TextDecoder().decode(bytes)"), "bytes of a reload")
 
-        page.js("document.querySelector('.message:last-child').focus()")
+        page.click(".message:last-child .body")
         page.click(".tools [aria-label*=Reply]")
         page.wait_for("#thread .body", "a reload")
         self.send("a closed thread", "#thread-composer")
@@ -88,6 +91,7 @@ class PendingFiles(TeamCase):
         page.js("release(true)")
         page.wait_for("[data-state=failed]", "was not uploaded")
         page.screenshot("refused-file")
+        page.js("release()")
         page.click("[data-state=failed] .state button")
         self.arrives("a refusal")
 

@@ -244,8 +244,8 @@ class Browser:
 
     def server(self):
         """The name of the server that the page is connected to."""
-        self.until("the page is connected", lambda: self.shows("#chat") and self.texts("#server")[0].startswith("on "))
-        return self.texts("#server")[0].removeprefix("on ")
+        names = self.until("the page is connected", lambda: self.shows("#chat") and [text for text in self.texts("#server") if text.startswith("on ")])
+        return names[0].removeprefix("on ")
 
     def own_menu(self, item):
         """Clicks `item` in the menu behind the user's name. The menu stays open after a switch."""
