@@ -379,6 +379,10 @@ impl Network for ConnectionManager {
         self.public_certificate().map(|certificate| certificate.expires())
     }
 
+    fn speaks_messages(&self, conn: ConnId) -> bool {
+        self.connection(conn).is_some_and(|conn| conn.has_framing())
+    }
+
     fn unfinished_bytes(&self, conn: ConnId) -> usize {
         self.connection(conn).map_or(0, |conn| conn.unfinished_bytes())
     }

@@ -347,6 +347,11 @@ impl TCPConnection {
         })?
     }
 
+    /// Whether the framing of its messages is known.
+    pub(super) fn has_framing(&self) -> bool {
+        self.framing.load(Ordering::Relaxed) != NO_FRAMING
+    }
+
     /// The number of received bytes of an unfinished frame. It grows while a large frame arrives over a slow link.
     pub fn unfinished_bytes(&self) -> usize {
         self.unfinished_bytes.load(Ordering::Relaxed)

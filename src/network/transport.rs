@@ -93,6 +93,11 @@ pub trait Network: Transport {
         None
     }
 
+    /// Whether `conn` is known to understand messages. An accepted connection that has sent nothing may still speak HTTP.
+    fn speaks_messages(&self, _conn: ConnId) -> bool {
+        true
+    }
+
     /// The number of received bytes of an unfinished frame. 0 between two frames, and where the number is not known.
     fn unfinished_bytes(&self, _conn: ConnId) -> usize {
         0

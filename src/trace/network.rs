@@ -98,6 +98,10 @@ impl Network for Traced<'_> {
         self.cm.certificate_expires()
     }
 
+    fn speaks_messages(&self, conn: ConnId) -> bool {
+        self.cm.speaks_messages(conn)
+    }
+
     fn unfinished_bytes(&self, conn: ConnId) -> usize {
         self.cm.unfinished_bytes(conn)
     }

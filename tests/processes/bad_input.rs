@@ -143,6 +143,7 @@ fn a_connection_that_says_something_and_then_nothing_is_closed_after_ten_seconds
     half_said.send_bytes(b"{\"type\":\"CLIENT_JO");
     let mut announced = RawClient::connect(cluster.address(0), Framing::Prefixed);
     announced.send_bytes(&[0, 0]);
+    let mut spare = RawClient::connect(cluster.address(0), Framing::Lines);
     for client in [&mut asked, &mut half_said, &mut announced] {
         let (_, error) = client.expect_error("HELLO_TIMEOUT");
         let wanted = "no CLIENT_JOIN (from a client) or HELLO (from a server) arrived within 10 s";
@@ -150,6 +151,8 @@ fn a_connection_that_says_something_and_then_nothing_is_closed_after_ten_seconds
         client.expect_closed();
     }
     assert!(begin.elapsed() >= Duration::from_secs(10), "too early: {:?}", begin.elapsed());
+    // It may be a browser's, so it gets no message.
+    spare.expect_closed();
     cluster.assert_serves();
 }
 

@@ -321,6 +321,11 @@ impl Core {
             }
         }
         for (conn, dialled) in silent.into_iter().take(REFUSED_AT_ONCE) {
+            if dialled.is_none() && !step.cm.speaks_messages(conn) {
+                // A browser opens spare connections. It would take an error for the answer to its next request, and fail that.
+                self.close(conn, "it has sent nothing", step);
+                continue;
+            }
             let seconds = HELLO_TIMEOUT.as_secs();
             self.refuse(conn, &RequestError::HelloTimeout { seconds, dialled }, step);
         }
