@@ -20,6 +20,8 @@ def post(client, room, text):
 
 def use(page, selector, name):
     page.click(f"{selector} time")
+    # The menu lacks some items until the page knows what the servers support.
+    page.wait_for(f"{selector} .tools .react")
     page.click(f"{selector} .tools .others")
     page.click(f".menu [name={name}]")
 

@@ -125,7 +125,8 @@ class Quotations(LinksCase):
 
     def test_lists_links_and_older_servers(self):
         page, bob = self.page, self.bob
-        bob.ask("FOLLOW", room_id="design")
+        for room in ("lobby", "design"):
+            bob.ask("FOLLOW", room_id=room)
         said = post(bob, "design", "the plan")
         quoting = self.quote_as_bob(said, "so " * 150 + "agreed")
         bob.ask("PIN", room_id="lobby", content={"index": quoting["seq"]})

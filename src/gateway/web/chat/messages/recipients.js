@@ -22,7 +22,7 @@ function matching(typed, directory) {
 /** @param {() => void} onChoice is called when the value of the list has changed */
 export function recipientFields(onChoice) {
   const query = element("input", { type: "search", name: "query", placeholder: "Find a room or a person", autocomplete: "off", autofocus: true });
-  const list = element("select", { name: "room", size: 5, required: true, onchange: onChoice, aria: { label: "Rooms and people" } });
+  const list = element("select", { name: "room", size: 4, required: true, onchange: onChoice, aria: { label: "Rooms and people" } });
   const typed = () => query.value.trim().replace(/^[#@]/, "");
   /** @type {import("../model/directory.js").Entry[]} */
   let directory = [];
