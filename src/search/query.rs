@@ -13,6 +13,7 @@
 use jiff::civil::Date;
 use jiff::tz::Offset;
 
+use super::mentioned::Mentioned;
 use super::words::{Word, words};
 use crate::domain::content::resolve::Sought;
 use crate::domain::ids::{Name, conversation};
@@ -75,17 +76,60 @@ struct Phrase {
 }
 
 impl Phrase {
+    /// Whether its word number `at` also matches the beginning of a word.
+    fn is_prefix(&self, at: usize) -> bool {
+        self.is_open && at + 1 == self.words.len()
+    }
+
+    /// Whether its word number `at` matches the word `folded`.
+    fn fits(&self, at: usize, folded: &str) -> bool {
+        if self.is_prefix(at) {
+            folded.starts_with(&self.words[at])
+        } else {
+            folded == self.words[at]
+        }
+    }
+
     /// Whether it matches `found`, which are as many words.
     fn matches(&self, found: &[Word]) -> bool {
-        self.words.iter().zip(found).enumerate().all(|(at, (wanted, word))| {
-            let is_prefix = self.is_open && at + 1 == self.words.len();
-            let fits = |it: &str| if is_prefix { it.starts_with(wanted) } else { it == wanted };
-            fits(&word.folded)
+        found.iter().enumerate().all(|(at, word)| {
+            self.fits(at, &word.folded)
                 || at == 0
                     && self.is_loose
-                    && word.tails().any(fits)
+                    && word.tails().any(|tail| self.fits(at, tail))
                     && joined(found).count() + 1 == found.len()
         })
+    }
+
+    /// How well `word` fits its words. A whole word counts twice as much as a beginning.
+    fn score(&self, word: &Word) -> usize {
+        let fitting = self.words.iter().enumerate().filter(|(at, _)| self.fits(*at, &word.folded));
+        fitting.map(|(_, wanted)| 1 + usize::from(*wanted == word.folded)).sum()
+    }
+
+    /// A row must have the phrase. Or it has the user name of a `mentioned` person, and each word is in the row or in such a person's name.
+    fn condition(&self, tag: &str, mentioned: &Mentioned) -> String {
+        let term = |words: &[String], is_prefix| {
+            let star = if is_prefix { "*" } else { "" };
+            format!("\"{tag}{}\"{star}", words.join(&format!(" {tag}")))
+        };
+        let users = |fits: &dyn Fn(&Word) -> bool| -> Vec<String> {
+            mentioned.user_names(fits).map(|user| term(&user, false)).collect()
+        };
+        let stored = term(&self.words, self.is_open);
+        let anybody = users(&|word| self.score(word) > 0).join(" OR ");
+        if anybody.is_empty() {
+            return stored;
+        }
+        let mut shown = vec![anybody];
+        if self.words.len() > 1 {
+            shown.extend((0..self.words.len()).map(|at| {
+                let mut choices = users(&|word| self.fits(at, &word.folded));
+                choices.push(term(&self.words[at..=at], self.is_prefix(at)));
+                choices.join(" OR ")
+            }));
+        }
+        format!("({stored} OR ({}))", shown.join(") AND ("))
     }
 }
 
@@ -94,6 +138,7 @@ impl Phrase {
 pub(crate) struct Query {
     /// All of them must occur.
     phrases: Vec<Phrase>,
+    mentioned: Mentioned,
     /// One of them must be the sender, unless there are none.
     senders: Vec<String>,
     /// The same for the room or conversation.
@@ -166,6 +211,12 @@ impl Query {
         Ok(query)
     }
 
+    /// Makes it find the mentions of `people` by their display names, too. Each is a user name and a display name.
+    pub(crate) fn include_mentions(&mut self, people: &[(String, String)]) {
+        let score = |word: &Word| self.phrases.iter().map(|phrase| phrase.score(word)).sum();
+        self.mentioned = Mentioned::among(people, score);
+    }
+
     fn add_phrase(&mut self, text: &str, may_be_open: bool) {
         let words: Vec<String> = words(text).into_iter().map(|word| word.folded).collect();
         let Some(last) = words.last() else { return };
@@ -218,13 +269,7 @@ impl Query {
     /// What a [row](row_of) with this `tag` must match, in the language of FTS5. Empty if the query has only dates. The beginning of a word
     /// ends with `*`.
     pub(super) fn conditions(&self, tag: &str) -> Vec<String> {
-        let phrases = self.phrases.iter().map(|Phrase { words, is_open, .. }| {
-            format!(
-                "\"{tag}{}\"{}",
-                words.join(&format!(" {tag}")),
-                if *is_open { "*" } else { "" }
-            )
-        });
+        let phrases = self.phrases.iter().map(|phrase| phrase.condition(tag, &self.mentioned));
         let any = |sign: char, names: &[String]| {
             let names: Vec<String> =
                 names.iter().map(|name| format!("\"{tag}{sign}{name}\"")).collect();
@@ -248,9 +293,12 @@ impl Query {
             return None;
         }
         let (files, words, mut marks) = (words(files), words(msg.content.text()), Vec::new());
+        let shown = self.mentioned.shown_words(msg.content.text(), &words);
         for phrase in &self.phrases {
             let before = marks.len();
-            let found = words.windows(phrase.words.len()).filter(|found| phrase.matches(found));
+            let windows =
+                words.windows(phrase.words.len()).chain(shown.windows(phrase.words.len()));
+            let found = windows.filter(|found| phrase.matches(found));
             marks.extend(found.take(MARKS_MAX).map(|it| (it[0].span.0, it[it.len() - 1].span.1)));
             if marks.len() == before
                 && !files.windows(phrase.words.len()).any(|it| phrase.matches(it))
@@ -356,7 +404,8 @@ fn start_of_day(text: &str, offset: Offset) -> Option<u64> {
 /// Checks what must hold for any `text`, as a query and as a message.
 #[cfg(any(test, fuzzing))]
 pub(crate) fn check(text: &str) {
-    let Ok(query) = Query::parse(text, "alice", 0) else { return };
+    let Ok(mut query) = Query::parse(text, "alice", 0) else { return };
+    query.include_mentions(&[("a".into(), text.into())]);
     let is_plain = |c: char| !c.is_ascii() || c.is_ascii_lowercase() || c.is_ascii_digit();
     let mut words = query.phrases.iter().flat_map(|phrase| &phrase.words);
     assert!(words.all(|word| !word.is_empty() && word.chars().all(is_plain)), "{query:?}");

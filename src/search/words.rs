@@ -35,6 +35,10 @@ pub(super) struct Word {
 }
 
 impl Word {
+    pub(super) fn moved_to(&self, span: (usize, usize)) -> Self {
+        Self { span, ..self.clone() }
+    }
+
     /// The rest of it from each place inside at which a reader sees a word begin.
     pub(super) fn tails(&self) -> impl Iterator<Item = &str> {
         let is_simple = self.capitals <= 1 && self.folded.bytes().all(|it| it.is_ascii_lowercase());

@@ -196,10 +196,10 @@ impl Reader {
         Ok(false)
     }
 
-    /// Whether `condition` is the beginning of a word, and [frequent](FREQUENT).
+    /// Whether `condition` has the beginning of a word, and is [frequent](FREQUENT).
     fn is_frequent(&self, condition: &str) -> rusqlite::Result<bool> {
         let sql = "SELECT 1 FROM words WHERE words MATCH ? LIMIT 1 OFFSET ?";
-        Ok(condition.ends_with('*') && self.0.prepare(sql)?.exists(params![condition, FREQUENT])?)
+        Ok(condition.contains('*') && self.0.prepare(sql)?.exists(params![condition, FREQUENT])?)
     }
 }
 

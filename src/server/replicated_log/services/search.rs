@@ -54,6 +54,8 @@ pub(crate) struct SearchJob {
     owner: (Option<Arc<str>>, Option<IpAddr>),
     pub(crate) session: String,
     pub(crate) query: Query,
+    /// The user, if a person has typed the query.
+    typist: Option<String>,
     /// The user, if the search leaves out what that one reads only as an admin.
     member: Option<String>,
     /// The indexes that the dates and the previous page leave. They are all applied.
@@ -65,6 +67,15 @@ pub(crate) struct SearchJob {
 }
 
 impl SearchJob {
+    /// The user names and display names of the people whose mentions the user sees by display name. A program sees the stored text.
+    pub(crate) fn shown_people(&self, engine: &LogEngine) -> Vec<(String, String)> {
+        let Some(typist) = &self.typist else { return Vec::new() };
+        let known = engine.storage.people.accounts().iter().filter(|(user, account)| {
+            !account.display_name.is_empty() && engine.storage.rights().may_know_user(typist, user)
+        });
+        known.map(|(user, account)| (user.clone(), account.display_name.clone())).collect()
+    }
+
     /// Whether the client has asked not to search `room_id`.
     pub(crate) fn skips(&self, engine: &LogEngine, room_id: &str) -> bool {
         self.member.as_ref().is_some_and(|it| engine.storage.rights().reads_as_admin(it, room_id))
@@ -205,8 +216,8 @@ fn begin_search(
     });
     let (owner, session) = (owner.unwrap_or_default(), session.into());
     let member = asked.as_member.then(|| user.into());
-    let job =
-        SearchJob { conn, owner, session, query, member, range, is_by_time, before: asked.before };
+    let (typist, before) = (asked.typed.then(|| user.into()), asked.before);
+    let job = SearchJob { conn, owner, session, query, typist, member, range, is_by_time, before };
     engine.services.search.queue.push_back(job);
     engine.services.search.pages.insert(conn, None);
     // If the channel is full, the thread will look at the queue anyway.

@@ -100,8 +100,10 @@ impl Search {
                 // In this order, so that the reader is not older than what is known about it.
                 let complete = *self.complete.lock();
                 reader = self.readers.1.try_iter().last().unwrap_or(reader);
-                let Some(job) = job else { break };
+                let Some(mut job) = job else { break };
                 let begin = Instant::now();
+                let people = self.look(|engine, _| job.shown_people(engine));
+                job.query.include_mentions(&people);
                 let page = reader.as_mut().and_then(|it| self.search(it, &job, complete, begin));
                 let page = page.unwrap_or(SearchPage { incomplete: true, ..SearchPage::default() });
                 let work = begin.elapsed().as_micros() as u64;
