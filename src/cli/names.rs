@@ -46,6 +46,13 @@ pub(super) fn account_in(
     Ok(found.and_then(|it| it.parse().ok()).unwrap_or_else(|| name.clone()))
 }
 
+/// Whether `@name` mentions a named group.
+pub(super) fn is_group(name: &Name, servers: &Servers) -> Result<bool, StartError> {
+    // The answer has groups and the bearers of display names, but never an account for its own user name.
+    let found = resolve(&Resolve::one(Sought::Mention, name, Prefer::Id), servers)?;
+    Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.ids == [name.as_str()]))
+}
+
 /// The answer to an operator's `question`. `None` if it is refused.
 fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, StartError> {
     let question = question.clone().with_id("resolve");

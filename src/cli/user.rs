@@ -102,10 +102,14 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         AccountCommand::Add { name, options, .. } => choose_names(name, options.clone(), &servers)?,
         _ => None,
     };
+    let hidden_group = match &what {
+        AccountCommand::Add { name, .. } if names::is_group(name, &servers)? => Some(name.clone()),
+        _ => None,
+    };
     if let AccountCommand::Add { name, options: AddOptions { webhook: Some(room), .. }, .. } = what
     {
         webhook::add(&name, room, &servers, operator(&args.connect), args.page_url)?;
-        name_account(naming, &servers);
+        name_account(naming, hidden_group, &servers);
         return Ok(Outcome::Done);
     }
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
@@ -131,7 +135,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         what = AccountCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token, .. } = execute(what)?;
-    name_account(naming, &servers);
+    name_account(naming, hidden_group, &servers);
     if let Some(email) = args.mail
         && let AccountContent::Add { name, .. } | AccountContent::Reset { name, .. } = &request
     {
@@ -199,8 +203,11 @@ pub(super) fn invite(
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
 }
 
-/// Gives a new account its display name, if it gets one.
-fn name_account(naming: Option<Naming>, servers: &Servers) {
+/// Gives a new account its display name, if it gets one, and warns if it has taken the name of a group.
+fn name_account(naming: Option<Naming>, hidden_group: Option<Name>, servers: &Servers) {
+    if let Some(group) = hidden_group {
+        warn(&naming::hides_group(&group));
+    }
     if let Some(naming) = naming
         && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
     {

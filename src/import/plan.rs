@@ -88,6 +88,8 @@ pub(super) struct Planner<'a> {
     options: &'a Options,
     progress: Progress<'a>,
     accounts: BTreeSet<String>,
+    /// The named groups that the cluster has.
+    groups: BTreeSet<String>,
     user_names: Names,
     room_names: Names,
     /// The rooms that only a public one may take.
@@ -147,6 +149,7 @@ impl<'a> Planner<'a> {
             options,
             progress,
             accounts,
+            groups: std::mem::take(&mut survey.groups),
             user_names,
             room_names,
             empty_rooms,
@@ -269,6 +272,9 @@ impl<'a> Planner<'a> {
             ));
         } else if !name.eq_ignore_ascii_case(&person.name) {
             report.changed.add("user names that are not valid here, or not unique", &line);
+        }
+        if self.groups.contains(&*name) {
+            report.taken.push(format!("a group is called {name}, too; after the import, @{name} mentions the account, and no longer the group's members"));
         }
         name
     }

@@ -25,6 +25,13 @@ pub(in crate::cli) fn display_name(text: &str) -> Result<String, String> {
     Ok(text.into())
 }
 
+/// The warning for a new account with the `name` of a named group.
+pub(in crate::cli) fn hides_group(name: &Name) -> String {
+    format!(
+        "a group is called {name}, too; @{name} now mentions the account, and no longer the group's members; make the group again under another name"
+    )
+}
+
 /// `name` with the lowest number that makes it free.
 pub(super) fn another(name: &Name, is_taken: impl Fn(&str) -> bool) -> String {
     // Leaves room for the number.

@@ -301,6 +301,9 @@ pub(crate) struct Survey {
     /// On the last page: the accounts that are no members.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) roles: BTreeMap<String, Role>,
+    /// On the last page: the names of the named groups.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) groups: BTreeSet<String>,
 }
 
 /// A name that is taken, the result of an earlier import, or who has access to that.

@@ -322,6 +322,7 @@ impl Overview<'_> {
         let others = self.0.people.accounts().iter().filter(|it| it.1.role != Role::Member);
         Survey {
             emoji: self.0.files.emoji().map(|it| it.0).chain(&imports.emoji).cloned().collect(),
+            groups: self.0.people.groups().keys().cloned().collect(),
             posts: posts.take(SUMMED_MAX).collect(),
             roles: others.take(SUMMED_MAX).map(|(name, it)| (name.clone(), it.role)).collect(),
             ..Survey::default()

@@ -1,5 +1,6 @@
 // The views in which an admin makes and revokes incoming webhooks. src/domain/webhook.rs explains their secrets.
 
+import { mayHideGroup } from "./admin_groups.js";
 import { NameFields, saveRealName } from "../account/user_name.js";
 import { chatUrl } from "../model/chat_url.js";
 import { confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
@@ -42,6 +43,7 @@ function addForm(admin, rooms) {
     if (ids.length > 1) throw new Error(`Several rooms have this title. Give one of the names ${ids.join(", ")}.`);
     const [room = typed] = ids;
     if (!isName(room)) throw new Error("No room has this title.");
+    if (!(await mayHideGroup(name))) return;
     const made = await newWebhook();
     if (!made) throw new Error("Webhooks need a page with https. `roundtable user add NAME --webhook ROOM` makes them, too.");
     try {
