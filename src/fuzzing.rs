@@ -232,10 +232,11 @@ pub fn sites(data: &[u8]) {
     ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).expect("it was just written");
 }
 
-/// Reads a text as Markdown.
+/// Reads a text as Markdown, and as a typed line.
 pub fn markdown(data: &[u8]) {
     #[cfg(feature = "import")]
     crate::cli::archive::prose::check(&String::from_utf8_lossy(data));
+    crate::cli::typed_line::check(&String::from_utf8_lossy(data));
     crate::cli::markdown::check(&String::from_utf8_lossy(data));
 }
 

@@ -98,7 +98,7 @@ const HELP: &str = "\
 /why                   explain whether you can write, and if not, why
 /help                  show this text
 /quit                  leave; ctrl-d does the same
-//TEXT                 send /TEXT";
+//COMMAND              send /COMMAND as text";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
 const WITH_LOG: [&str; 40] = [
@@ -163,6 +163,8 @@ pub fn words(design: &str) -> impl Iterator<Item = String> + use<> {
 }
 
 /// Splits `line` into a command and its argument. `None` if it is text for the room; `//` begins a text that starts with `/`.
+///
+/// This is the rule of earlier releases. The terminal client also allows for capitals, blanks in front, and paths.
 pub fn split(line: &str) -> Option<(&str, &str)> {
     let rest = line.strip_prefix('/').filter(|rest| !rest.starts_with('/'))?;
     let (word, argument) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));

@@ -28,13 +28,14 @@ use signal_hook::consts::{SIGHUP, SIGTERM};
 use signal_hook::low_level::emulate_default_handler;
 
 use super::args::ClientOptions;
-use super::command::{Since, access_change, change, help, numbered, split, user_and_rest};
+use super::command::{Since, access_change, change, help, numbered, user_and_rest};
 use super::editor::{LineEditor, Screen};
 use super::explain::why;
 use super::output::{say, show};
 use super::render::{Style, counted, local, plain};
 use super::results::results;
 use super::status::{rooms_table, statistics_table, status_table};
+use super::typed_line::TypedLine;
 use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
@@ -210,20 +211,11 @@ impl TerminalClient {
 
     fn execute(&self, line: &str) -> Result<bool, String> {
         let here = || self.here();
-        let Some((word, argument)) = split(line) else {
-            // A space in front must not publish what was meant for a bot.
-            if let Some(sent) =
-                split(line.trim_start()).and_then(|(name, text)| self.run_command(name, text))
-            {
-                return sent.map(|()| true);
-            }
-            let text = line.trim_end_matches(['\r', '\n']);
-            if !text.trim().is_empty() {
-                let is_escaped = text.starts_with("//") && !text.starts_with("// ");
-                let text = if is_escaped { &text[1..] } else { text };
-                self.send(text, &here()?)?;
-            }
-            return Ok(true);
+        let typed = TypedLine::parse(line.trim_end_matches(['\r', '\n']));
+        let (word, argument) = match &typed {
+            TypedLine::Command(word, argument) => (word.as_str(), *argument),
+            TypedLine::Text(text) if text.trim().is_empty() => return Ok(true),
+            TypedLine::Text(text) => return self.send(text, &here()?).map(|()| true),
         };
         let argument = &*self.with_user_names(word, argument)?;
         let room = || if argument.is_empty() { here() } else { self.find_room(argument) };
@@ -365,6 +357,11 @@ impl TerminalClient {
     /// Sends an admin's request about accounts. The token that it creates is shown only here.
     fn manage(&self, words: &str) -> Result<(), String> {
         let order = user::typed(words)?;
+        if let AccountContent::Add { name, .. } = &order.request
+            && self.home().is_ok_and(|home| home.groups.contains_key(name.as_str()))
+        {
+            say!("* {}", user::naming::hides_group(name));
+        }
         order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
         if order.is_restricted {
             self.client.restrict(order.request);

@@ -66,6 +66,7 @@ mod site;
 #[cfg(feature = "replicated-log")]
 mod source;
 mod top;
+pub(crate) mod typed_line;
 mod window;
 
 use std::ffi::OsString;

@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jiff::civil::Date;
 
-use super::command;
 use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
+use super::typed_line::command_in;
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Message};
@@ -361,7 +361,8 @@ impl Window {
         let start = typed.trim_end_matches(|c: char| !c.is_whitespace()).len();
         let begun = typed[start..].to_lowercase();
         let people = self.people.names().into_iter().filter(|name| **name != self.username);
-        let command = command::split(typed).map(|(word, _)| word);
+        let command = command_in(typed);
+        let command = command.as_deref();
         let is_text = matches!(command, None | Some("me" | "reply" | "also" | "edit" | "later"));
         if let Some(mentions) = self.people.complete_mention(typed).filter(|_| is_text) {
             return mentions;

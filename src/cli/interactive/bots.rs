@@ -12,7 +12,6 @@ use crate::domain::{Kind, Message};
 impl TerminalClient {
     /// Sends `text` to the bot that has the command `name`. `None` if no bot has it.
     pub(super) fn run_command(&self, name: &str, text: &str) -> Option<Result<(), String>> {
-        let name = &*name.to_ascii_lowercase();
         let may_exist = Name::is_valid(name) && self.window.lock().has_account_features();
         may_exist.then(|| self.home().ok())??.commands.get(name)?;
         let run = CommandStep::Run { name: name.into(), text: text.into() };

@@ -6,9 +6,9 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::{TerminalClient, now};
-use crate::cli::command::split;
 use crate::cli::output::say;
 use crate::cli::render::{local, plain};
+use crate::cli::typed_line::text_only;
 use crate::cli::window::refusal;
 use crate::domain::content::home::{HomeAnswer, HomeRequest, TeamChange};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
@@ -69,12 +69,7 @@ impl TerminalClient {
         if text.is_empty() {
             return Err(format!("no text given; use /{word} tomorrow 9:00 TEXT"));
         }
-        // `/msg bob …` must not go to the whole room.
-        if word == "later" && split(text).is_some() {
-            return Err(
-                "a command cannot be sent later; the text goes to the room that is open".into()
-            );
-        }
+        let text = &if word == "later" { text_only(text, "sent later")? } else { text.into() };
         let (id, room) =
             (random_hex::<4>()?, if word == "later" { self.here()? } else { String::new() });
         let what = self.purpose(&room);
@@ -92,14 +87,20 @@ impl TerminalClient {
 
     pub(super) fn timers(&self, argument: &str) -> Result<(), String> {
         let (verb, rest) = first_word(argument);
-        let (id, rest) = (first_word(rest).0.into(), first_word(rest).1);
+        let (id, rest) = (first_word(rest).0.to_string(), first_word(rest).1);
         let change = match (verb, rest) {
             ("", _) => None,
             ("cancel", "") => Some(TimerRequest::Cancel { id }),
             ("move", _) if let (at, "") = when(rest)? => {
                 Some(TimerRequest::Change { id, at: Some(at), text: None })
             }
-            ("edit", _) => Some(TimerRequest::Change { id, at: None, text: Some(rest.into()) }),
+            ("edit", _) => {
+                let TimerList { timers } = self.answer_to(timer(&TimerRequest::List))?;
+                let is_reminder =
+                    timers.iter().any(|timer| timer.id == id && timer.room_id.is_empty());
+                let text = if is_reminder { rest.into() } else { text_only(rest, "sent later")? };
+                Some(TimerRequest::Change { id, at: None, text: Some(text) })
+            }
             _ => return Err("use /timers, or with cancel ID, move ID TIME or edit ID TEXT".into()),
         };
         change.as_ref().map(|it| self.reply_to(timer(it))).transpose()?;

@@ -2,6 +2,7 @@
 
 use super::{SLOW, TerminalClient};
 use crate::cli::command::numbered;
+use crate::cli::typed_line::{as_typed, text_only};
 use crate::cli::window::Numbered;
 use crate::domain::content::{Edit, React, ThreadRequest};
 use crate::domain::emoji::as_reaction;
@@ -34,10 +35,10 @@ impl TerminalClient {
     pub(super) fn edit(&self, argument: &str) -> Result<(), String> {
         let (Numbered { number, index, room, words, .. }, text) = self.chosen(argument, true)?;
         if text.is_empty() {
-            *self.begun.lock() = format!("/edit #{number} {}", visible_lines(&words));
+            *self.begun.lock() = format!("/edit #{number} {}", as_typed(&visible_lines(&words)));
             return Ok(());
         }
-        let edit = Edit { index, text: text.into() };
+        let edit = Edit { index, text: text_only(text, "the new text of a message")? };
         self.window.lock().check_mentions(text, &room);
         self.request(Message::of(Kind::Edit, "").in_room(room).with_content(&edit))
     }
@@ -56,6 +57,7 @@ impl TerminalClient {
         if text.is_empty() {
             return Err(format!("no text given; use /{word} #3 TEXT"));
         }
+        let text = &text_only(text, "a reply")?;
         let also = if word == "also" { format!(";{}", ChatText::IN_ROOM) } else { String::new() };
         let tags = &format!("+draft/reply={index}{also}");
         self.send(&ChatText { tags, text, ..ChatText::default() }.to_string(), &room)

@@ -43,6 +43,21 @@ fn the_room_joined_last_is_where_the_user_talks() {
 }
 
 #[test]
+fn a_slip_in_a_private_message_does_not_publish_it() {
+    let cluster = FakeCluster::new();
+    let server = FakeServer::start(&cluster);
+    let terminal = terminal(&server);
+    terminal.enter("lobby", None);
+    assert!(terminal.obey(" /mgs bob one").is_err());
+    for line in [" /Msg bob two", "\n/msg bob three\nfour", "/etc/hosts is wrong"] {
+        terminal.obey(line).unwrap();
+    }
+    assert!(terminal.client.wait_acknowledged(Duration::from_secs(20)));
+    assert_eq!(cluster.texts("alice+bob"), ["two", "three\nfour"]);
+    assert_eq!(cluster.texts("lobby"), ["/etc/hosts is wrong"]);
+}
+
+#[test]
 fn a_conversation_is_opened_like_a_room() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{NAMES_MAX, Window};
+use crate::cli::typed_line::command_in;
 use crate::domain::content::home::HomeRequest;
 use crate::domain::{Kind, Message};
 
@@ -41,7 +42,7 @@ impl Window {
             // The answer is there before the user asks for suggestions.
             self.ask(Message::of(Kind::Home, "").with_content(&HomeRequest::default()));
         }
-        let is_text = line.starts_with(|first| first != '/') && self.people.is_answered;
+        let is_text = !line.is_empty() && command_in(line).is_none() && self.people.is_answered;
         let (Some(pace), Some(room)) = (&mut self.pace, self.rooms.last()) else { return };
         if is_text && pace.ticks >= pace.types_from {
             pace.types_from = pace.ticks + TYPING_TICKS;
