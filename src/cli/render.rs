@@ -14,6 +14,7 @@ use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicCh
 use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted, without_ansi,
 };
+use crate::domain::mentions::exact;
 use crate::domain::{ChatText, TextKind};
 use crate::visible::{visible, visible_lines};
 
@@ -38,12 +39,13 @@ impl Style {
 
 /// `text` on one line, safe to print, and without the formatting codes of IRC.
 pub(super) fn plain(text: &str) -> String {
-    visible(&unformatted(text)).into_owned()
+    visible(&exact::plain(&unformatted(text))).into_owned()
 }
 
 /// `text`, safe to print, with Markdown and the formatting of IRC as far as `style` has them. Further lines begin with a bar. `around` is
 /// the terminal's code for the whole text, if it has one; that replaces the formatting of IRC.
 pub(super) fn formatted(text: &str, style: Style, around: &str) -> String {
+    let text = &*exact::plain(text);
     let text = if around.is_empty() { without_ansi(text) } else { unformatted(text) };
     // Without colours, the marks say more than the text would without them.
     let text = if style == Style::Plain { text } else { with_codes(&text).into() };

@@ -123,9 +123,15 @@ class Later(unittest.TestCase):
         enter("", "hello")
         enter("/groups remove support", "there is no group")
         enter("/later 1h /msg bob secret", "cannot be sent later")
+        for command in ["/reply", "/also", "/edit"]:
+            enter(f"{command} #1 /Msg bob secret", "a command cannot be")
+        enter("/groups set desk bob", "@desk: bob")
+        enter("/user add desk", "a group is called desk")
         enter('/groups set support "Bob", @ann', "@support: ann, bob")
         enter("/later 2090-03-29 draft", "2090-03-29 09:00 UTC (to lobby: draft)")
         [timer] = self.ann.ask(self.server, "GET", "me/timers")[1]["timers"]
+        enter(f"/timers edit {timer['id']} /msg bob secret", "cannot be sent later")
+        enter(f"/timers edit {timer['id']} //msg @bob\u2005hello", "to lobby: /msg @bob hello")
         enter(f"/timers edit {timer['id']} look, @support", "to lobby: look, @support")
         enter(f"/timers move {timer['id']} 1s", "* ")
         enter("/remind me in 2 seconds tea", "* reminder: ")

@@ -40,4 +40,6 @@ class Commands(Case):
             command = next(data for name, data, _ in events if name == "command")
             self.assertEqual(command["text"], slip.split()[1])
             bot.ask(server, "POST", f"commands/{command['id']}")
+        page.type("#field", f"/deploy-2 @anna\u2005now{ENTER}")
+        self.assertEqual(next(data["text"] for name, data, _ in events if name == "command"), "@anna now")
         self.assertEqual(page.messages(), [])

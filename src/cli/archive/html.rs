@@ -13,6 +13,7 @@ use crate::cli::render::local;
 use crate::domain::content::import::Readers;
 use crate::domain::content::quotation::FORWARDED;
 use crate::domain::formatting::unformatted;
+use crate::domain::mentions::exact;
 use crate::server::chat_state::quotations::DEPTH_MAX;
 
 /// A page ends after this many bytes.
@@ -140,7 +141,7 @@ impl Pages<'_, '_> {
         };
         let (page, start) = (
             self.starts.partition_point(|it| it.0 <= root),
-            escaped(&format!("{:.80}", unformatted(&text))),
+            escaped(&format!("{:.80}", unformatted(&exact::plain(&text)))),
         );
         format!(
             r#"<p>In reply to <a href="{}-{page}.html#m{root}" dir="auto">{start}</a></p>"#,
@@ -168,7 +169,7 @@ impl Pages<'_, '_> {
         }
         let start = format!("{:.QUOTED_CHARS$}", quoted.text);
         let dots = if start.len() < quoted.text.len() { "…" } else { "" };
-        let text = html_of(&(start + dots), contents);
+        let text = html_of(&exact::plain(&(start + dots)), contents);
         let nested = self.quotation(&contents.completed(quoted), depth - 1);
         format!(
             r#"<blockquote><b><bdi>{name}</bdi></b> <small>{time}</small>{nested}<div class="text" dir="auto">{text}</div></blockquote>"#
@@ -206,7 +207,7 @@ impl Pages<'_, '_> {
             write!(
                 out,
                 r#"<div class="text{action}" dir="auto">{}</div>"#,
-                html_of(&message.text, contents)
+                html_of(&exact::plain(&message.text), contents)
             )?;
         }
         for file in &message.files {

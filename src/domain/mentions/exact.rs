@@ -4,7 +4,10 @@
 //! with a narrow space. No display name has one, because its white space is stored as plain spaces. So all versions since 0.5 find the
 //! same account, and show a readable text.
 //!
-//! The leader [removes](without_marks) these marks unless they change whom the message mentions. So bots nearly always see plain spaces.
+//! The leader [removes](without_marks) these marks unless they change whom the message mentions. The protocol and the export carry the
+//! remaining marks, because their readers find the mentions again. Everything else hands out the [`plain`] text.
+
+use std::borrow::Cow;
 
 /// Ends a user name, and stands for nothing: a hair space.
 pub(crate) const END: char = '\u{200a}';
@@ -27,14 +30,34 @@ pub(crate) fn without_marks(text: &str) -> Option<String> {
         return None;
     }
     let mut plain = String::with_capacity(text.len());
+    let mut is_mark = false;
     for part in text.split_inclusive([END, SPACE]) {
         let before = part.strip_suffix([END, SPACE]);
-        match before.filter(|before| before.trim_end_matches(is_in_name).ends_with('@')) {
+        // Version 0.6 has marked a fetched mention a second time.
+        let before = before.filter(|before| {
+            before.trim_end_matches(is_in_name).ends_with(['@', '＠'])
+                || is_mark && before.is_empty()
+        });
+        is_mark = before.is_some();
+        match before {
             Some(before) => plain.extend([before, if part.ends_with(SPACE) { " " } else { "" }]),
             None => plain.push_str(part),
         }
     }
     (plain != text).then_some(plain)
+}
+
+/// `text` as people and programs get it.
+pub(crate) fn plain(text: &str) -> Cow<'_, str> {
+    without_marks(text).map_or(text.into(), Cow::Owned)
+}
+
+/// The names that have a mark in `text`.
+#[cfg(all(feature = "replicated-log", feature = "web"))]
+pub(crate) fn marked_names(text: &str) -> std::collections::BTreeSet<&str> {
+    let names =
+        text.split(['@', '＠']).skip(1).filter_map(|rest| Some(rest.split_once([END, SPACE])?.0));
+    names.filter(|name| name.chars().all(is_in_name)).collect()
 }
 
 /// `text` in which each mention of one of `names` is exact.
@@ -74,5 +97,6 @@ mod tests {
         let marked = "@max\u{2005}power, @bob\u{200a}'s 5\u{2005}kW";
         assert_eq!(without_marks(marked).unwrap(), "@max power, @bob's 5\u{2005}kW");
         assert_eq!(without_marks("5\u{2005}kW @max"), None);
+        assert_eq!(plain("＠max\u{200a}\u{2005}power"), "＠max power");
     }
 }

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 
 use crate::domain::content::Update;
 use crate::domain::formatting::unformatted;
+use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Index, Kind, Message};
 
 /// How many messages are remembered.
@@ -66,7 +67,7 @@ impl Quotes {
                 format!("a message of {sender}")
             }
             Some(Quote { sender, words, is_cut, .. }) => {
-                let words = unformatted(words).replace(char::is_control, " ");
+                let words = unformatted(&exact::plain(words)).replace(char::is_control, " ");
                 format!("{sender}: {words}{}", if *is_cut { "…" } else { "" })
             }
         }

@@ -11,6 +11,7 @@ use crate::domain::ChatText;
 use crate::domain::formatting::{
     BOLD, Colour, Format, NUMBERED_COLOUR, RGB_COLOUR, TOGGLES, is_code, pieces, without_ansi,
 };
+use crate::domain::mentions::exact;
 
 /// The most lines of one message. Each of them is longer than its part of the text, and every client gets it.
 pub(super) const LINES_MAX: usize = 100;
@@ -26,6 +27,7 @@ const CTCP: char = '\u{1}';
 /// The texts of the lines for `text`, each of at most `room` bytes.
 pub(super) fn split(text: &str, is_action: bool, room: usize) -> Vec<String> {
     let text = &*without_ansi(text);
+    let text = &*exact::plain(text);
     let wrap = |part: &str| if is_action { ChatText::action_of(part) } else { part.into() };
     let room = room.saturating_sub(wrap("").len()).max(ROOM_MIN);
     if text.len() <= room && !text.contains(['\r', '\n']) {

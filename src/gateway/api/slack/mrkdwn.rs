@@ -51,7 +51,8 @@ pub(super) fn of_markdown(
         out.extend([escaped(&text[done..range.start]), new]);
         done = range.end;
     }
-    out + &escaped(&text[done..]) + &escaped(rest)
+    out.extend([escaped(&text[done..]), escaped(rest)]);
+    exact::without_marks(&out).unwrap_or(out)
 }
 
 /// The bytes that `atom` takes, and what stands in their place.
@@ -80,12 +81,10 @@ fn of_atom(
                 None => escaped(typed),
             };
             // An id needs no mark at its end.
-            let mark = text[whole.end..]
-                .chars()
-                .next()
-                .filter(|next| [exact::END, exact::SPACE].contains(next));
-            let space = if mark == Some(exact::SPACE) { " " } else { "" };
-            return (whole.start..whole.end + mark.map_or(0, char::len_utf8), mention + space);
+            let end =
+                text.len() - text[whole.end..].trim_start_matches([exact::END, exact::SPACE]).len();
+            let space = if text[whole.end..end].contains(exact::SPACE) { " " } else { "" };
+            return (whole.start..end, mention + space);
         }
     };
     (whole.clone(), new)

@@ -10,6 +10,7 @@ use super::{Pushes, Subscribed};
 use crate::domain::content::{Notification, Notify, Reason};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
+use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{MessageStore, Read, Seek, WhichRooms};
@@ -124,6 +125,7 @@ impl<'a> Overview<'a> {
     ) -> Notification {
         let said = ChatText::parse(msg.content.text());
         let text = said.action().unwrap_or(said.text.into());
+        let text = exact::plain(&text);
         let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
         shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
         let name = self.0.people.account(&msg.sender_id).map(|it| &it.display_name);

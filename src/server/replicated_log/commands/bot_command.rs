@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use super::{Handled, Handler, PLAIN, Request, Step, must_have_account};
 use crate::domain::content::bots::{BotCommand, COMMAND_BYTES_MAX, CommandStep, Invocation};
 use crate::domain::ids::conversation;
+use crate::domain::mentions::exact;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
@@ -129,6 +130,7 @@ impl Relay<'_> {
         let connected = sessions.filter(|info| info.away_since.is_none());
         let mut servers: BTreeSet<NodeId> = connected.map(|info| info.node.clone()).collect();
         servers.remove(&self.core.server_id);
+        let text = exact::without_marks(&text).unwrap_or(text);
         self.take(bot, CommandStep::Invoked { id, text, servers: Some(Vec::from_iter(servers)) });
         Ok(())
     }

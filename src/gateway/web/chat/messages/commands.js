@@ -2,7 +2,7 @@
 
 import { home } from "../model/home.js";
 import { people } from "../model/people.js";
-import { isName } from "../text/text.js";
+import { isName, withoutMentionMarks } from "../text/text.js";
 
 // What the user does, in the form that IRC uses.
 export const action = (text) => `\u0001ACTION ${text}\u0001`;
@@ -75,7 +75,7 @@ function doubted(words, { user, more }, needsSign) {
 
 // Blanks or invisible characters, slashes, and a word that is no path. A lone slash and "/ msg" are slips, and have an empty word.
 // src/cli/typed_line.rs has the same rule, and tests/typed_lines.json holds both to the same cases.
-const SLASHED = /^([\s\u200b-\u200f\u202a-\u202e\u2060-\u2069]*)([/／]+)([\p{Alphabetic}?][^\s/／]*(?!\S)|(?=\s*$|\s+msg\s))([^]*)$/iu;
+const SLASHED = /^([\s\u200b-\u200f\u202a-\u202e\u2060-\u2069]*)([/／]+)([\p{Alphabetic}?][^\s/／]*(?!\S)|(?=\s*$|\s+msg(?!\S)))([^]*)$/iu;
 
 /** What a person has typed: a command's `word` and the `rest`, or a `text`. @param {string} line @returns {{word?: string, rest?: string, text?: string}} */
 export function split(line) {
@@ -102,7 +102,8 @@ export function textOnly(line, how) {
 export function parse(line, hasFiles = false) {
   const { word, rest, text } = split(line);
   if (text !== undefined) return { text };
-  const command = home.commands.has(word) ? { ofBot: word, words: rest } : builtIn(word, rest);
+  const words = ["topic", "away", "nick"].includes(word) ? withoutMentionMarks(rest) : rest;
+  const command = home.commands.has(word) ? { ofBot: word, words } : builtIn(word, words);
   return hasFiles && !command.wrong && command.text === undefined ? { wrong: `/${word} takes no files.` } : command;
 }
 
@@ -124,7 +125,7 @@ function builtIn(word, rest) {
     case "away":
       return { type: "AWAY", content: { text: rest } };
     case "kick":
-      return ofUser({ type: "KICK", content: { user, reason: more } });
+      return ofUser({ type: "KICK", content: { user, reason: withoutMentionMarks(more) } });
     case "op":
       return ofUser({ type: "MODE", content: { change: { moderator: user } } });
     case "deop":

@@ -3,6 +3,7 @@
 
 import { say, warn } from "../shell/notice.js";
 import { toned } from "../text/emoji.js";
+import { withoutMentionMarks } from "../text/text.js";
 import { wordsOf } from "./commands.js";
 import { confirmed, menuButtons, openMenu } from "../widgets/dialog.js";
 import { element, place } from "../widgets/dom.js";
@@ -86,7 +87,7 @@ export class Tools {
       offered.react && hooks.quote && ["quote", "Quote", () => hooks.quote(message)],
       offered.copy && ["forward", "Forward", async () => (await import("./forward.js")).forward(room.id, message)],
       ...hooks.marks(message),
-      ["text", "Copy text", () => copyText(wordsOf(message.text))],
+      ["text", "Copy text", () => copyText(withoutMentionMarks(wordsOf(message.text)))],
       offered.copy && ["copy", "Copy link", async () => (await hooks.copy(message)) && say("The link is copied.")],
       offered.delete && ["delete", "Delete", async () => (await confirmed("Delete this message for everybody?", "Delete")) && hooks.remove(message)],
     ].filter(Boolean);

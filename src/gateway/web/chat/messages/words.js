@@ -5,7 +5,7 @@ import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { colour } from "../text/code_colours.js";
-import { GROUPS, formatted } from "../text/text.js";
+import { GROUPS, formatted, withoutMentionMarks } from "../text/text.js";
 import { element, icon } from "../widgets/dom.js";
 import { showOwnEmoji } from "../widgets/own_emoji.js";
 
@@ -21,7 +21,7 @@ export const knowledgeFor = (text) => [
 ];
 
 /** The whole block of code with the number `at`: the one that is shown may be cut. @param {string} words @param {number} at */
-const codeOf = (words, at) => element("div", {}, ...formatted(words, "")).querySelectorAll("pre")[at].textContent ?? "";
+const codeOf = (words, at) => element("div", {}, ...formatted(withoutMentionMarks(words), "")).querySelectorAll("pre")[at].textContent ?? "";
 
 /** @param {() => string} code */
 function copyButton(code) {
@@ -47,6 +47,15 @@ function isOnlyEmoji(words) {
   return parts.length > 0 && parts.length <= LARGE_MAX && parts.every((part) => home.emoji.has(part) || /^\p{RGI_Emoji}$/v.test(part));
 }
 
+/** @param {HTMLElement} body */
+function removeMentionMarks(body) {
+  const texts = document.createTreeWalker(body, NodeFilter.SHOW_TEXT);
+  for (let mention = "", node = texts.nextNode(); node instanceof Text; node = texts.nextNode()) {
+    node.data = withoutMentionMarks(node.data, mention);
+    mention = node.parentElement?.matches(".at") ? node.data : "";
+  }
+}
+
 /** Fills `body` with about the first `length` characters of `words`. @param {HTMLElement} body @param {string} words @param {string} me @param {number} length */
 export function showWords(body, words, me, length) {
   // A text that is full of signs must not flood the servers with questions.
@@ -54,6 +63,7 @@ export function showWords(body, words, me, length) {
   const mayAsk = (/** @type {string} */ name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
   const roomOf = (/** @type {string} */ name) => (mayAsk(name) && roomNamed(name)) || (chat.rooms.has(name) ? name : undefined);
   body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => (mayAsk(rest) ? shownNames.get(rest) : undefined)));
+  if (/[\u2005\u200a]/.test(words)) removeMentionMarks(body);
   body.classList.toggle("large", isOnlyEmoji(words));
   showOwnEmoji(body);
   for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) {
@@ -78,5 +88,9 @@ export function markWords(parent, found) {
   for (const node of [parent, ...parent.querySelectorAll("*")].flatMap((one) => [...one.childNodes])) {
     const parts = node instanceof Text ? node.data.split(pattern) : [];
     if (parts.length > 1) node.replaceWith(...parts.map((part, at) => (at % 2 === 1 ? element("mark", {}, part) : part)));
+  }
+  // The servers find the user name, where the page shows the display name.
+  for (const mention of /** @type {NodeListOf<HTMLElement>} */ (parent.querySelectorAll(".at[title]:not(:has(mark))"))) {
+    if (pattern.test(mention.title)) mention.replaceChildren(element("mark", {}, ...mention.childNodes));
   }
 }

@@ -2,6 +2,7 @@
 
 import { clearNotice, warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
+import { withoutMentionMarks } from "../text/text.js";
 import { wordsOf } from "../messages/commands.js";
 import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -24,7 +25,7 @@ export function readOut(text) {
   setTimeout(() => {
     const said = waiting.length > READ_OUT_MAX ? [`${waiting.length} new messages`] : waiting;
     waiting = [];
-    $("read-out").replaceChildren(...said.map((line) => element("p", {}, withoutStyles(line))));
+    $("read-out").replaceChildren(...said.map((line) => element("p", {}, withoutMentionMarks(withoutStyles(line)))));
   }, TOLD_MS);
 }
 
@@ -117,7 +118,7 @@ export async function notify(title, text, room, open, seq) {
   if (isQuiet(home.card)) return;
   if (ofAll().sound) chime();
   if (!isNotifying()) return;
-  const body = withoutStyles(wordsOf(text)).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
+  const body = withoutMentionMarks(withoutStyles(wordsOf(text))).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
   // It replaces the last one of its room, which is silent without `renotify`.
   const options = { body: body.slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;

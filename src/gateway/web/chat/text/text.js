@@ -134,3 +134,10 @@ export function hueOf(name) {
 
 // "1 message", "3 messages".
 export const counted = (count, thing) => `${count} ${thing}${count === 1 ? "" : "s"}`;
+
+/**
+ * `text` without the narrow spaces that make its mentions exact: src/domain/mentions/exact.rs.
+ * @param {string} text @param {string} [mention] the mention that precedes it
+ */
+export const withoutMentionMarks = (text, mention = "") =>
+  (mention + text).replace(/([@＠][\w-]*)([\u2005\u200a]+)/g, (_, name, marks) => (marks.includes("\u2005") ? `${name} ` : name)).slice(mention.length);
