@@ -14,6 +14,7 @@ use jiff::civil::Date;
 use jiff::tz::Offset;
 
 use super::mentioned::Mentioned;
+use super::phrase::{Phrase, joined};
 use super::words::{Word, words};
 use crate::domain::content::resolve::Sought;
 use crate::domain::ids::{Name, conversation};
@@ -29,8 +30,6 @@ const OFFSET_MIN_MAX: i32 = 24 * 60;
 const MARKS_MAX: usize = 100;
 /// The values of `has:`.
 const HAS: [&str; 2] = ["file", "link"];
-/// How many words the index repeats after a tail, so that `4.2.7` finds `v4.2.7`.
-const JOINED_MAX: usize = 3;
 
 /// The most words of a display name or a title that has no quotes.
 const NAME_WORDS_MAX: usize = 4;
@@ -63,74 +62,6 @@ pub(crate) enum QueryFault {
     /// A filter has a value that it cannot take.
     #[error("{0}; to look for these words, put them in quotes")]
     Filter(&'static str),
-}
-
-/// Words that must follow each other. There is at least one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Phrase {
-    words: Vec<String>,
-    /// Whether the last one also matches the beginning of a word.
-    is_open: bool,
-    /// Whether the first one also matches a [tail](Word::tails) of a word.
-    is_loose: bool,
-}
-
-impl Phrase {
-    /// Whether its word number `at` also matches the beginning of a word.
-    fn is_prefix(&self, at: usize) -> bool {
-        self.is_open && at + 1 == self.words.len()
-    }
-
-    /// Whether its word number `at` matches the word `folded`.
-    fn fits(&self, at: usize, folded: &str) -> bool {
-        if self.is_prefix(at) {
-            folded.starts_with(&self.words[at])
-        } else {
-            folded == self.words[at]
-        }
-    }
-
-    /// Whether it matches `found`, which are as many words.
-    fn matches(&self, found: &[Word]) -> bool {
-        found.iter().enumerate().all(|(at, word)| {
-            self.fits(at, &word.folded)
-                || at == 0
-                    && self.is_loose
-                    && word.tails().any(|tail| self.fits(at, tail))
-                    && joined(found).count() + 1 == found.len()
-        })
-    }
-
-    /// How well `word` fits its words. A whole word counts twice as much as a beginning.
-    fn score(&self, word: &Word) -> usize {
-        let fitting = self.words.iter().enumerate().filter(|(at, _)| self.fits(*at, &word.folded));
-        fitting.map(|(_, wanted)| 1 + usize::from(*wanted == word.folded)).sum()
-    }
-
-    /// A row must have the phrase. Or it has the user name of a `mentioned` person, and each word is in the row or in such a person's name.
-    fn condition(&self, tag: &str, mentioned: &Mentioned) -> String {
-        let term = |words: &[String], is_prefix| {
-            let star = if is_prefix { "*" } else { "" };
-            format!("\"{tag}{}\"{star}", words.join(&format!(" {tag}")))
-        };
-        let users = |fits: &dyn Fn(&Word) -> bool| -> Vec<String> {
-            mentioned.user_names(fits).map(|user| term(&user, false)).collect()
-        };
-        let stored = term(&self.words, self.is_open);
-        let anybody = users(&|word| self.score(word) > 0).join(" OR ");
-        if anybody.is_empty() {
-            return stored;
-        }
-        let mut shown = vec![anybody];
-        if self.words.len() > 1 {
-            shown.extend((0..self.words.len()).map(|at| {
-                let mut choices = users(&|word| self.fits(at, &word.folded));
-                choices.push(term(&self.words[at..=at], self.is_prefix(at)));
-                choices.join(" OR ")
-            }));
-        }
-        format!("({stored} OR ({}))", shown.join(") AND ("))
-    }
 }
 
 /// What a user searches for.
@@ -355,11 +286,6 @@ fn fault_of_filter(term: &str) -> Option<QueryFault> {
         }
         _ => return None,
     }))
-}
-
-/// Those of `words` that can follow a tail of the first one.
-fn joined(words: &[Word]) -> impl Iterator<Item = &Word> {
-    words[1..].iter().take(JOINED_MAX).take_while(|it| it.is_joined)
 }
 
 /// Whether `msg` has `what`, one of [`HAS`].

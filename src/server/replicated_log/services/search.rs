@@ -26,6 +26,7 @@ use crate::error::RequestError;
 use crate::fairness::source_of;
 use crate::network::ConnId;
 use crate::search::{Query, Reading};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -68,10 +69,10 @@ pub(crate) struct SearchJob {
 
 impl SearchJob {
     /// The user names and display names of the people whose mentions the user sees by display name. A program sees the stored text.
-    pub(crate) fn shown_people(&self, engine: &LogEngine) -> Vec<(String, String)> {
+    pub(crate) fn shown_people(&self, storage: &ReplicatedStorage) -> Vec<(String, String)> {
         let Some(typist) = &self.typist else { return Vec::new() };
-        let known = engine.storage.people.accounts().iter().filter(|(user, account)| {
-            !account.display_name.is_empty() && engine.storage.rights().may_know_user(typist, user)
+        let known = storage.people.accounts().iter().filter(|(user, account)| {
+            !account.display_name.is_empty() && storage.rights().may_know_user(typist, user)
         });
         known.map(|(user, account)| (user.clone(), account.display_name.clone())).collect()
     }

@@ -102,7 +102,7 @@ impl Search {
                 reader = self.readers.1.try_iter().last().unwrap_or(reader);
                 let Some(mut job) = job else { break };
                 let begin = Instant::now();
-                let people = self.look(|engine, _| job.shown_people(engine));
+                let people = self.look(|engine, _| job.shown_people(&engine.storage));
                 job.query.include_mentions(&people);
                 let page = reader.as_mut().and_then(|it| self.search(it, &job, complete, begin));
                 let page = page.unwrap_or(SearchPage { incomplete: true, ..SearchPage::default() });

@@ -173,8 +173,7 @@ export class Session {
     return this.#request({ kind: "inquiry", message, asker });
   }
 
-  // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused".
-  // An `asker` gets the refusal instead, as in `inquire`.
+  // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused". See `inquire` for `asker`.
   change(type, room, content, asker = undefined) {
     return this.#request({ kind: "change", message: { type, room_id: room, content }, asker });
   }
