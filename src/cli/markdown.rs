@@ -11,7 +11,7 @@ use std::iter::Peekable;
 use std::ops::Range;
 use std::vec::IntoIter;
 
-use self::blocks::{count_ones, item, list_item, quote, quoted_code, unquoted};
+use self::blocks::{count_ones, is_between_ones, item, list_item, quote, quoted_code, unquoted};
 use crate::domain::formatting::{BOLD, ITALIC, STRUCK_OUT, UNDERLINE};
 use crate::domain::markup::{
     Atom, AtomKind, Role, displayed_atoms, heading, is_pasted, marks, masked,
@@ -64,7 +64,10 @@ fn counted(text: &str) -> String {
     if text.len() > TEXT_BYTES_MAX || is_pasted(&masked) {
         return text.into();
     }
-    let lines: Vec<_> = masked.split('\n').map(unquoted).collect();
+    let (depths, words): (Vec<_>, Vec<_>) = masked.split('\n').map(unquoted).unzip();
+    let is_gap = |at: usize| is_between_ones(&words, at) && depths[at] == depths[at - 1];
+    let lines: Vec<_> =
+        (0..words.len()).filter(|at| !is_gap(*at)).map(|at| (depths[at], words[at])).collect();
     let level = |&(depth, line): &(usize, &str)| list_item(line).map(|_| depth);
     let (mut out, mut done) = (String::new(), 0);
     for run in lines.chunk_by(|above, below| level(above) == level(below)) {

@@ -102,10 +102,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         AccountCommand::Add { name, options, .. } => choose_names(name, options.clone(), &servers)?,
         _ => None,
     };
-    let hidden_group = match &what {
-        AccountCommand::Add { name, .. } if names::is_group(name, &servers)? => Some(name.clone()),
-        _ => None,
-    };
+    let hidden_group = group_hidden_by(&what, &servers)?;
     if let AccountCommand::Add { name, options: AddOptions { webhook: Some(room), .. }, .. } = what
     {
         webhook::add(&name, room, &servers, operator(&args.connect), args.page_url)?;
@@ -201,6 +198,15 @@ pub(super) fn invite(
         Ok(page.get_or_insert_with(|| page_at(address, tls)).clone())
     })?;
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
+}
+
+/// The named group whose name the command `what` gives to an account.
+fn group_hidden_by(
+    what: &AccountCommand<AddOptions>,
+    servers: &Servers,
+) -> Result<Option<Name>, StartError> {
+    let AccountCommand::Add { name, .. } = what else { return Ok(None) };
+    Ok(names::is_group(name, servers)?.then(|| name.clone()))
 }
 
 /// Gives a new account its display name, if it gets one, and warns if it has taken the name of a group.

@@ -11,6 +11,7 @@ use unicode_normalization::char::decompose_compatible;
 use unicode_properties::{GeneralCategory as Category, UnicodeGeneralCategory};
 
 use crate::domain::ChatText;
+use crate::domain::content::quotation::is_bare_forward;
 use crate::domain::formatting::{Format, after_ansi};
 
 /// Only the beginning of a longer word counts, in bytes.
@@ -146,6 +147,9 @@ fn fold(c: char, word: &mut String) {
 
 /// The words of `content`, which may be that of a CHAT: its tags, its kind and the codes of its formatting are no words.
 pub(super) fn words(content: &str) -> Vec<Word> {
+    if is_bare_forward(content) {
+        return Vec::new();
+    }
     let mut text = ChatText::parse(content).text;
     let skipped = text.as_ptr().addr() - content.as_ptr().addr();
     let mut at = content[..skipped].chars().count();

@@ -79,6 +79,9 @@ class Quotations(unittest.TestCase):
 
         forwarded = self.quote("(forwarded message)", self.reference)
         self.assertEqual(ask(self.ann, "lobby", message=forwarded)["reference"], self.reference)
+        found = post(self.ann, "lobby", "I have forwarded it")
+        results = until("it is indexed", lambda: self.ann.ask("SEARCH", content={"query": "forwarded"})["content"].get("messages"))
+        self.assertEqual([said["seq"] for said in results], [found])
         self.ann.ask("EDIT", room_id="dismissal", content={"index": self.original, "text": "postponed"})
         self.ann.ask("EDIT", room_id="lobby", content={"index": self.quoting, "text": "Fine"})
         self.assertEqual(excerpts(ask(self.ann, "lobby", message=self.quoting)), ["Fine", "postponed"])

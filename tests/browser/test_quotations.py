@@ -2,7 +2,7 @@
 
 from tests.browser.test_links import LinksCase, post, use
 from tests.browser.test_parts import fill, outcome
-from tests.browser.test_writing import ALL, BACKSPACE
+from tests.browser.test_writing import ALL, BACKSPACE, PASTE
 from tests.harness.browser import ENTER, PASSWORD
 from tests.harness.servers import Client
 
@@ -90,6 +90,46 @@ class Quotations(LinksCase):
         page.wait_for("#side .linked", "lunch")
         self.assertNotIn("forwarded", page.texts("#side")[0])
 
+    def test_a_command_stays_one_after_a_removed_quotation_and_in_a_rich_paste(self):
+        page = self.page
+        post(self.bob, "lobby", "lunch at noon?")
+        page.log_in("ann", PASSWORD)
+        page.wait_for("#send-later")
+        use(page, LAST, "quote")
+        page.wait_for("#composer .linked", "lunch")
+        self.assertFalse(page.js(PASTE, "/msg bob", "<code>/msg bob</code>"), "the browser pastes the plain text")
+        page.type("#field", "/msg bob psst" + ENTER)
+        page.wait_for("#notice", "cannot be sent with a quotation")
+        page.click("#composer [name=unquote]")
+        page.type("#field", ENTER)
+        self.arrives("ann+bob", "psst")
+        self.assertNotIn("cannot be sent", "".join(page.texts("#notice")))
+        self.assertFalse(page.js(PASTE, "/msg bob", "<b>/msg</b> bob"), "the browser pastes the plain text")
+
+    def test_a_copy_has_shown_names_and_its_comment_suggests_names(self):
+        page, bob = self.page, self.bob
+        bob.ask("PERSON", content={"display_name": "Root Beer"})
+        post(bob, "lobby", "ask @bob\n```\nrm old.log")
+        page.log_in("ann", PASSWORD)
+        page.wait_for("#messages .at", "Root Beer")
+        page.type("#field", "@root")
+        page.wait_for("#suggestions", "Root Beer")
+        page.type("#field", ENTER + ", hi")
+        self.assertEqual(self.typed(), "@root\u200a, hi")
+        page.js(OLDER)
+        use(page, LAST, "forward")
+        page.type(".sheet [name=query]", "lobby")
+        page.type(".sheet [name=comment]", "@bo")
+        page.wait_for("#suggestions", "Root Beer")
+        page.screenshot("forward-suggestions")
+        page.click("#suggestions li")
+        fill(page, "forward")
+        self.arrives("lobby", "@bob\n> Root Beer wrote:\n> ask \\@Root Beer\n> ```\n> rm old.log\n> ```")
+
+        bob.ask("CREATE", room_id="board", content={"members": ["ann"]})
+        page.click("#show-inbox")
+        page.wait_for("#side .entry", "Root Beer invited you")
+
     def test_a_private_message_keeps_its_readers_unless_it_is_copied(self):
         page, bob = self.page, self.bob
         bob.ask("CREATE", room_id="board", content={"members": ["ann"]})
@@ -113,7 +153,7 @@ class Quotations(LinksCase):
         fill(page, "forward", comment="For you, @root")
         root = self.enterContext(Client(self.servers.servers[0], "root", PASSWORD, ()))
         [copy] = page.until("the copy arrives", lambda: root.ask("HISTORY", room_id="ann+root", content={"last": 1})["content"].get("messages"))
-        self.assertEqual(copy["content"], "For you, @root\n> bob wrote:\n> \\@root goes\n> ```\n@a\nb\n```")
+        self.assertEqual(copy["content"], "For you, @root\n> bob wrote:\n> \\@root goes\n> ```\n> @a\n> b\n> ```")
 
         use(page, LAST, "quote")
         page.wait_for("#composer .outsiders", "Some recipients")

@@ -200,7 +200,7 @@ fn follow(situation: &mut Situation, action: &Action) {
         Action::Deed(who, deed)
             if matches!(situation.chat.allows(who, deed), Verdict::Allowed | Verdict::Either) =>
         {
-            situation.chat.apply(who, deed)
+            situation.chat.apply(who, deed);
         }
         Action::Deed(..) | Action::Theft(_) => {}
     }

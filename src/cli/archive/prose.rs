@@ -5,7 +5,9 @@
 use std::ops::Range;
 
 use crate::cli::markdown::CODE;
-use crate::cli::markdown::blocks::{DEPTH_MAX, count_ones, list_item, quote, quoted_code};
+use crate::cli::markdown::blocks::{
+    DEPTH_MAX, count_ones, is_between_ones, list_item, quote, quoted_code,
+};
 use crate::domain::emoji::{may_follow, name_at};
 use crate::domain::formatting::{
     BOLD, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, without_ansi,
@@ -119,10 +121,12 @@ impl Writer<'_> {
             self.depth = depth;
             let quoted: Vec<_> =
                 lines.iter().map_while(|it| quote(it).filter(|_| depth < DEPTH_MAX)).collect();
-            let mut items: Vec<_> =
-                lines.iter().map_while(|it| list_item(it).filter(|_| is_prose)).collect();
+            let is_listed =
+                |at: &usize| list_item(lines[*at]).is_some() || is_between_ones(lines, *at);
+            let listed = (0..lines.len()).take_while(|at| is_prose && is_listed(at)).count();
+            let mut items: Vec<_> = lines[..listed].iter().copied().filter_map(list_item).collect();
             let rows = if quoted.len() + items.len() > 0 { Vec::new() } else { table_rows(lines) };
-            lines = &lines[(quoted.len() + items.len() + rows.len()).max(1)..];
+            lines = &lines[(quoted.len() + listed + rows.len()).max(1)..];
             let due = std::mem::take(&mut line_break);
             if !quoted.is_empty() {
                 self.within("blockquote", "", |it| it.blocks(&quoted, depth + 1));

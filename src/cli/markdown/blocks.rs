@@ -57,6 +57,12 @@ pub(crate) fn quoted_code(code: &str, depth: usize, bar: &str) -> String {
         .unwrap_or_else(|| code.into())
 }
 
+/// Whether the line `at` is an empty one between two items with the number 1. It does not end their list.
+pub(crate) fn is_between_ones(lines: &[&str], at: usize) -> bool {
+    let is_one = |line| matches!(list_item(line), Some((_, Some(1), _)));
+    at > 0 && matches!(lines[at - 1..], [above, "", below, ..] if is_one(above) && is_one(below))
+}
+
 /// Numbers each list among consecutive `items` that was typed as `1.`, `1.`, `1.`.
 pub(crate) fn count_ones(items: &mut [(usize, Option<u16>, &str)]) {
     let mut lists: Vec<Vec<usize>> = Vec::new();

@@ -106,6 +106,11 @@ pub(crate) fn is_quoting(content: &str) -> bool {
     ChatText::parse(content).tags.split(';').any(is_quote_tag)
 }
 
+/// Whether a CHAT with this `content` forwards a message, and has no words of its own.
+pub(crate) fn is_bare_forward(content: &str) -> bool {
+    is_quoting(content) && ChatText::parse(content).text == FORWARDED
+}
+
 fn with_quote_tag(chat: Message, quote_tag: &str) -> Message {
     let text = ChatText::parse(chat.content.text());
     let others = text.tags.split(';').filter(|tag| !tag.is_empty() && !is_quote_tag(tag));

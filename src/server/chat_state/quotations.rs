@@ -3,11 +3,11 @@
 use super::store::{MessageStore, Read};
 use super::{Overview, ReplicatedStorage};
 use crate::domain::content::quotation::{
-    FORWARDED, Quotation, Quoted, QuotedMessage, Reference, is_quoting,
+    Quotation, Quoted, QuotedMessage, Reference, is_bare_forward, is_quoting,
 };
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::domain::{Index, Kind, Message};
 use crate::visible::visible;
 
 /// The most messages of an answer, each quoted by the one before.
@@ -43,7 +43,7 @@ impl Quotations<'_> {
 
     /// The reference with which to quote `said`. A forwarded message without a comment stands for its original.
     pub(crate) fn reference_to(self, said: &Message) -> Read<Reference> {
-        if ChatText::parse(said.content.text()).text == FORWARDED
+        if is_bare_forward(said.content.text())
             && let Some(original) = self.stored_with(said)?
         {
             return Ok(original);

@@ -1,11 +1,13 @@
 // The list of all unread messages, room by room, and the ways to be done with them. Looking at the list marks nothing as read.
 
+import { nameOf } from "../model/people.js";
 import { ask, changed, chat } from "../model/state.js";
 import { follow, open } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
 import { button } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { answerable } from "./answerable.js";
+import { entry } from "./entry.js";
 import { firstPages, remembering, revisions } from "./loading.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../messages/quoted.js").Chat} Chat @typedef {import("./inbox.js").Item} Item */
@@ -72,6 +74,13 @@ function rowsOf(room, messages) {
   return [{ shows: [id, title], build: heading }, ...messages.map((said) => ({ shows: [said.seq, said.content], build: () => build(said) }))];
 }
 
+/** @param {Room} room @param {Item[]} items @returns {import("./side_panel.js").Row[]} */
+function invitationsTo({ id }, items) {
+  const invitation = items.find((item) => item.room_id === id && item.reason === "invitation");
+  const label = invitation && `${nameOf(invitation.by)} invited you`;
+  return label ? [{ shows: [id, label], build: () => entry({ label, open: () => open(id) }, "") }] : [];
+}
+
 /** @returns {import("./side_panel.js").List} */
 export function unreadList() {
   const remembered = remembering();
@@ -95,7 +104,8 @@ export function unreadList() {
         const rank = (/** @type {Chat} */ one) => rootOf(room, one) || one.seq;
         return [...new Map([...said, ...told].map((one) => [one.seq, one])).values()].sort((a, b) => rank(a) - rank(b) || a.seq - b.seq);
       }));
-      return { rows: rooms.flatMap((room, at) => rowsOf(room, parts[at].slice(0, most))), hasMore: parts.some((part) => part.length > most) };
+      const rows = rooms.flatMap((room, at) => [...rowsOf(room, parts[at].slice(0, most)), ...(parts[at].length > 0 ? [] : invitationsTo(room, items))]);
+      return { rows, hasMore: parts.some((part) => part.length > most) };
     },
   };
 }

@@ -84,6 +84,12 @@ export function split(line) {
   return { text: slashes ? blanks + line.slice(blanks.length + 1) : line };
 }
 
+// The mention that Quote puts into an empty field.
+export const AUTHOR = /^@[\w-]+\u2005/;
+
+/** Whether `line` is a command, or would be one without that mention. @param {string} line */
+export const isCommand = (line) => split(line.replace(AUTHOR, "")).text === undefined;
+
 /** What a person types to post `text`. @param {string} text */
 export const asTyped = (text) => text.replace(SLASHED, "$1/$2$3$4");
 
@@ -141,6 +147,8 @@ function builtIn(word, rest) {
       return rest ? { wrong: `/${word} takes no text.` } : { wish: word };
     case "remind":
       return { wish: word, words: rest };
+    case "":
+      return { wrong: "A command has no space after its slash. Begin with // to send this text." };
     case "later":
       return { wrong: "The clock beside the message box sends a text later." };
     default:

@@ -4,13 +4,13 @@
 import { commandNames, roomTitles } from "./completions.js";
 import { editTimer } from "./timers.js";
 import { home } from "../model/home.js";
-import { warn } from "../shell/notice.js";
+import { clearWarning, warn } from "../shell/notice.js";
 import { Formatting, tool } from "./formatting.js";
 import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
 import { subjectOf, withCopy } from "./quoting.js";
 import { confirmed } from "../widgets/dialog.js";
-import { asTyped, split, textOnly } from "./commands.js";
+import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
 import { emojiNames, withEmoji } from "../text/emoji.js";
 import { keepForUser, ofUser, pairs } from "../model/memory.js";
@@ -29,14 +29,12 @@ const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) 
 
 // This narrow space ends a chosen name, so that no display name can take the mention away: src/domain/mentions/exact.rs.
 const exact = (name) => `@${name}${people.isTeam ? "\u2005" : " "}`;
-// The mention that Quote puts into an empty field.
-const AUTHOR = /^@[\w-]+\u2005/;
 
 // The last search for the first word of a name.
 let searched = {};
 
 // The users whom the text before the cursor begins to name. Those in the room come first.
-async function userNames(before) {
+export async function userNames(before) {
   const [whole, words] = NAMING.exec(before) ?? [];
   if (whole === undefined) return undefined;
   const typed = words.toLowerCase();
@@ -51,9 +49,11 @@ async function userNames(before) {
   const all = whole === words ? [] : groups.filter(([name]) => name.startsWith(typed)).map(([name, note]) => ({ text: exact(name), label: `@${name}`, note }));
   // After a whole name, Enter sends, unless it is also the beginning of another one.
   const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
-  if (begun.join() === `@${typed}` || all.some(({ label }) => label === `@${typed}`)) return undefined;
+  const isGroup = all.some(({ label }) => label === `@${typed}`);
+  if ((isGroup || begun.join() === `@${typed}`) && people.beginningWith(typed).every((name) => name === typed)) return undefined;
   const others = found.filter(({ name }) => name !== me || name === typed).sort((a, b) => (b.name === typed) - (a.name === typed) || members.has(b.name) - members.has(a.name));
   const items = others.map(({ name, display_name: shown }) => ({ text: exact(name), label: shown ?? name, note: shown ? `@${name}` : "", person: name }));
+  if (isGroup) return { length: whole.length, items: [...all.sort((a, b) => a.label.length - b.label.length), ...items] };
   return { length: whole.length, items: [...items.slice(0, SUGGESTED_MAX - Math.min(all.length, SUGGESTED_MAX / 2)), ...all] };
 }
 
@@ -63,6 +63,8 @@ export class Composer {
   // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
   #edits = new Map();
   #formatting;
+  // Whether the last attempt to send has left the text in the field.
+  #wasRefused = false;
   #quotation = new DraftQuotation(() => this.#address(""));
   #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: "Preview" } });
 
@@ -85,13 +87,20 @@ export class Composer {
     this.uploads.list.before(this.#quotation.node);
     form.onsubmit = (event) => {
       event.preventDefault();
-      this.#send();
+      this.#submit();
     };
     form.querySelector(".editing button").onclick = () => this.#cancelEdit();
     field.oninput = () => {
       this.#changed();
       if (!this.#edit && split(field.value).text) hooks.types();
     };
+    // A comma follows a chosen name directly. The other narrow space also marks the name, and readers do not get it.
+    field.addEventListener("input", ({ data }) => {
+      const at = field.selectionStart - 2;
+      if (!/^[,;?]$/.test(data) || field.value[at] !== "\u2005") return;
+      field.setRangeText(`\u200a${data}`, at, at + 2, "end");
+      this.#changed();
+    });
     field.onkeydown = (event) => this.#onKey(event);
     // Unlike a draft, an edit is not stored.
     addEventListener("beforeunload", (event) => {
@@ -149,12 +158,16 @@ export class Composer {
       if (room !== this.room || this.#edit) throw new Error("You have left the draft.");
       return void this.append(`${withCopy(original)}\n`);
     });
-    return this.#quotation.expect(answer.catch((error) => void warn(`Nothing was quoted. ${error.message}`)));
+    return this.#quotation.expect(answer.catch((error) => {
+      if (room === this.room && !this.#edit) this.#address("");
+      warn(`Nothing was quoted. ${error.message}`);
+    }));
   }
 
-  // Puts `mention` into a field that is empty, or has only the mention for an earlier quotation.
+  // Puts `mention` into a field that is empty, or has only the mention for an earlier quotation. That mention must not turn a command into a text.
   #address(mention) {
-    if (this.field.value.replace(AUTHOR, "") === "") this.field.value = mention;
+    const typed = this.field.value.replace(AUTHOR, "");
+    if (typed === "" || isCommand(typed)) this.field.value = typed || mention;
     this.field.focus();
     this.#changed();
   }
@@ -223,6 +236,13 @@ export class Composer {
     edit.remove();
   }
 
+  #submit() {
+    if (this.#wasRefused) clearWarning();
+    const { value } = this.field;
+    this.#send();
+    this.#wasRefused = value !== "" && this.field.value === value;
+  }
+
   #send() {
     this.#formatting.endTyping();
     const text = this.#line(() => this.#send());
@@ -281,7 +301,7 @@ export class Composer {
     const sends = event.key === "Enter" && !event.shiftKey && (event.ctrlKey || event.metaKey || this.field.value.split(/`{3,}/).length % 2 === 1);
     if (sends && matchMedia("(pointer: fine), (hover: hover)").matches) {
       event.preventDefault();
-      this.#send();
+      this.#submit();
     }
     if (event.key === "ArrowUp" && !event.altKey && this.isIdle && this.hooks.editLast()) event.preventDefault();
     if (event.key === "Escape" && this.#edit) {

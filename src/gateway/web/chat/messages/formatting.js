@@ -8,6 +8,7 @@ import { BOLD, CODE, ITALIC, SIGNS } from "../text/pieces.js";
 import { Sheet, form, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { signOf } from "./icons.js";
+import { isCommand } from "./commands.js";
 
 /** @typedef {import("../text/editing.js").Draft} Draft */
 
@@ -167,7 +168,7 @@ export class Formatting {
   #paste(event) {
     const { draft } = this;
     const [plain = "", html = ""] = ["text/plain", "text/html"].map((type) => event.clipboardData?.getData(type));
-    if (!plain || isInCode(draft) || /^\/[a-z]+ /.test(draft.text)) return;
+    if (!plain || isInCode(draft) || isCommand(replaced(draft, plain).text)) return;
     const url = addressOf(plain);
     const label = url && labelIn(draft);
     const markdown = url ? undefined : markdownOfHtml(html, plain);

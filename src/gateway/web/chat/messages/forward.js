@@ -6,7 +6,9 @@ import { say } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
+import { suggest } from "../widgets/suggestions.js";
 import { textOnly } from "./commands.js";
+import { userNames } from "./composer.js";
 import { send } from "./messaging.js";
 import { OUTSIDERS, drafted, previewOf } from "./quoted.js";
 import { readable, subjectOf, withCopy } from "./quoting.js";
@@ -29,6 +31,7 @@ function viewOf(dialog, { original, reference }) {
   const offer = element("div", { className: "offer", role: "status", hidden: true },
     element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, "Send a copy of the text instead"), hint(aboutCopy));
   const comment = element("textarea", { name: "comment", dir: "auto", rows: 2 });
+  suggest(comment, userNames);
   const check = async (/** @type {string} */ id) => {
     const now = reference ? await readable({ question: { reference, readers_of: id } }) : { original, hasOutsiders: false };
     if (id === list.value) offer.hidden = !now.hasOutsiders && !copy.checked;

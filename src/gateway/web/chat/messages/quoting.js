@@ -1,10 +1,12 @@
 // What Quote, Forward and a reminder take from a message: a reference to it, or a copy of its text.
 
-import { nameOf } from "../model/people.js";
+import { shownNames } from "../model/names.js";
+import { nameOf, people } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { atomsOf } from "../text/markdown.js";
-import { hasTag, wordsOf } from "./commands.js";
+import { withoutMentionMarks } from "../text/text.js";
+import { commentOf, hasTag, wordsOf } from "./commands.js";
 import { linksIn, lookUp } from "./linked.js";
 import { PLACEHOLDERS } from "./linked_view.js";
 
@@ -20,7 +22,7 @@ export async function readable(source) {
 /**
  * A forward without a comment stands for its original. In version 0.6.0 that was a bare link.
  * @param {string} id of its room @param {Message} message
- * @returns {Promise<{original: Shown, reference?: string}>} without a reference while some server or site has no quotations
+ * @returns {Promise<{original: Shown, reference?: string}>} without a reference while some server has no quotations
  */
 export async function subjectOf(id, { seq, sender, text }) {
   const files = chat.rooms.get(id)?.detailsOf(seq)?.files;
@@ -32,15 +34,24 @@ export async function subjectOf(id, { seq, sender, text }) {
   return { original };
 }
 
+/** `text` with the names that its readers see, and with an end for an unclosed block of code. @param {string} text @returns {string} */
+function standalone(text) {
+  const atoms = atomsOf(text, Infinity, (name) => people.accounts.has(name), (rest) => shownNames.get(rest));
+  const last = atoms.at(-1);
+  const [fence] = (last?.tag === "pre" && /^`+/.exec(text.slice(last.from))) || [];
+  let whole = fence && last?.to === text.length && !text.endsWith("```") ? `${text}\n${fence}` : text;
+  for (const { tag, name, from, to } of atoms.reverse()) {
+    if (tag === "name" && name) whole = `${whole.slice(0, from)}@${nameOf(name)}${whole.slice(to)}`;
+  }
+  return withoutMentionMarks(whole);
+}
+
 /** `comment`, and below it the author and the text of a message. Only the mentions in `comment` notify. @param {Shown} original @param {string} [comment] */
-export function withCopy({ sender, text }, comment = "") {
-  /** @type {string} */
-  const words = withoutStyles(`${nameOf(sender)} wrote:\n${wordsOf(text)}`).replaceAll("\u2005", " ");
-  const blocks = atomsOf(words).filter(({ tag }) => tag === "pre");
-  const lines = words.replace(/\n/g, (_, at) => (blocks.some(({ from, to }) => from < at && at < to) ? "\n" : "\n> "));
-  const whole = `${comment}${comment && "\n"}> ${lines}`;
+export function withCopy({ sender, text, files }, comment = "") {
+  const words = standalone(withoutStyles(commentOf(text, files) || (files ? "(a file)" : wordsOf(text))));
+  const whole = `${comment}${comment && "\n"}> ${nameOf(sender)} wrote:\n> ${words.replaceAll("\n", "\n> ")}`;
   // Any word may be somebody's name.
-  const names = atomsOf(whole, Infinity, (name) => name[0] !== "#", () => ({ ids: [], chars: 1 })).filter(({ tag }) => tag === "name");
+  const names = atomsOf(whole, Infinity, (name) => name[0] !== "#", () => ({ ids: [], chars: 1 }), true).filter(({ tag }) => tag === "name");
   const starts = new Set(names.map(({ from }) => from));
   return whole.replace(/[@＠]/g, (sign, at) => (at >= comment.length && starts.has(at) ? `\\${sign}` : sign));
 }

@@ -12,7 +12,9 @@ const SHOWN_MAX = 100;
 
 /** Titles by the room's id, the user's own rooms first. @param {string} typed @param {import("../model/directory.js").Entry[]} directory @returns {Map<string, string>} */
 function matching(typed, directory) {
-  const own = [...new Set([...(chat.roster?.sorted ?? []), ...chat.rooms.values()])].filter((room) => !room.whyNoWriting && !room.isVisited);
+  // A mistyped name also opens a conversation.
+  const exists = (/** @type {string} */ id) => !id.includes("+") || id.split("+").every((name) => people.accounts.has(name));
+  const own = [...new Set([...(chat.roster?.sorted ?? []), ...chat.rooms.values()])].filter((room) => !room.whyNoWriting && !room.isVisited && exists(room.id));
   const others = directory.filter((entry) => !chat.rooms.has(entry.room_id) && !entry.private && entry.writers !== "nobody");
   const rooms = [...own, ...others.map(({ room_id: id }) => ({ id, title: `#${labelOf(id)}` }))].filter(({ title }) => folded(title).includes(folded(typed)));
   const talks = people.find(typed).map(({ name }) => ({ id: conversation(chat.session?.name, name), title: `@${nameOf(name)}` }));
@@ -29,6 +31,7 @@ export function recipientFields(onChoice) {
   const draw = () => {
     const [chosen, options] = [list.value, new Map([...list.options].map((option) => [option.value, option]))];
     place(list, [...matching(typed(), directory)].map(([value, text]) => Object.assign(options.get(value) ?? element("option"), { value, text })));
+    if (list.length === 1 && typed()) list.selectedIndex = 0;
     if (list.value !== chosen) onChoice();
   };
   const search = async () => {

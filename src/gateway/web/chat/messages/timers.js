@@ -8,7 +8,7 @@ import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { FORWARDED, asTyped, textOnly } from "./commands.js";
+import { AUTHOR, FORWARDED, asTyped, textOnly } from "./commands.js";
 import { linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
 import { previewOf } from "./quoted.js";
@@ -68,6 +68,7 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped 
   const save = async () => {
     if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
     const line = words.value.trimEnd() || (quote ? FORWARDED : "");
+    if (room && quote && line !== text) textOnly(line.replace(AUTHOR, ""), "sent later");
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);

@@ -13,7 +13,7 @@ function show(className, parts, ms) {
   clearTimeout(timer);
   $("notice").className = className;
   $("notice").replaceChildren(...parts);
-  if (ms) timer = setTimeout(clearNotice, ms);
+  timer = ms && setTimeout(clearNotice, ms);
 }
 
 // Keeps the notice below the header of what the user sees: the room, or what has taken its place. Call it for each frame.
@@ -27,6 +27,7 @@ export const clearNotice = () => show("", []);
 export const say = (text) => show("", [text], NOTICE_MS);
 // Something did not work, for a moment.
 export const warn = (...parts) => show("warning", parts, NOTICE_MS * 2);
+export const clearWarning = () => timer && $("notice").className === "warning" && clearNotice();
 
 const link = (href, text) => element("a", { href, target: "_blank", rel: "noopener" }, text);
 const linkTo = ({ id, address }) => link(`${location.protocol}//${address}/`, `Open ${knowsServers() ? id : address}`);

@@ -209,6 +209,11 @@ class Parser {
       const line = lines[at];
       const level = this.isProse && HEADING.exec(this.#typed(line))?.[1].length;
       at += quoted.length || items.length || rows.length || 1;
+      while (items.length > 0 && this.#isBetweenOnes(lines, at)) {
+        const more = this.#run(lines, at + 1, ITEM);
+        items.push(...more);
+        at += 1 + more.length;
+      }
       if (quoted.length > 0) nodes.push({ tag: "blockquote", children: this.blocks(quoted, depth + 1) });
       else if (items.length > 0) nodes.push(...this.#lists(items));
       else if (rows.length > 0) nodes.push(this.#table(rows));
@@ -278,6 +283,12 @@ class Parser {
       run.push({ from: from + found[0].length, to, indent: found[1]?.length, number: found[2] });
     }
     return run;
+  }
+
+  /** An empty line between two items with the number 1 does not end their list. @param {Range[]} lines @param {number} at */
+  #isBetweenOnes(lines, at) {
+    const isOne = (line) => line && ITEM.exec(this.#typed(line))?.[2] === "1";
+    return isOne(lines[at - 1]) && isOne(lines[at + 1]) && this.#typed(lines[at]) === "";
   }
 
   #lists(items) {

@@ -58,7 +58,7 @@ class Suggestions {
     const box = element("ul", { id: "suggestions", role: "listbox", aria: { label: "Suggestions" } }, ...options);
     // A tap must not take the focus, or a phone would hide its keyboard.
     box.onmousedown = (event) => event.preventDefault();
-    document.body.append(box);
+    (this.field.closest("dialog") ?? document.body).append(box);
     const { left, top, bottom } = this.field.getBoundingClientRect();
     const isAbove = top > innerHeight - bottom;
     box.style.maxHeight = `${(isAbove ? top : innerHeight - bottom) - 16}px`;
