@@ -23,7 +23,6 @@ use super::render::{counted, delivery_line, event_line};
 use super::{Outcome, interrupted};
 use crate::client::{ChatClient, ClientEvent, Delivery, SendError};
 pub use crate::compat::options::run_filter as run;
-use crate::domain::mentions::exact;
 use crate::error::StartError;
 use crate::input::text::Utf8;
 use crate::threads::Threads;
@@ -302,10 +301,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
         self.history_left = self.history_left.saturating_sub(u32::from(delivery.history));
         let line = match self.options.format {
             Format::Text => delivery_line(delivery) + "\n",
-            Format::Json => match exact::without_marks(&delivery.text) {
-                Some(text) => json_line(&Delivery { text, ..delivery.clone() }),
-                None => json_line(delivery),
-            },
+            Format::Json => json_line(delivery),
         };
         self.output.write_all(line.as_bytes())
     }

@@ -37,7 +37,7 @@ class Mentions(unittest.TestCase):
     def get(self, path):
         return self.ann.ask(self.server, "GET", path)[1]
 
-    def test_no_program_gets_a_mark(self):
+    def test_only_json_that_programs_may_send_back_has_marks(self):
         events = self.enterContext(closing(self.max.follow(self.server, "lobby")))
         self.assertEqual(next(events)[0], "ready")
         with socket.create_connection((self.server.ip, self.server.port), DEADLINE) as irc, irc.makefile(encoding="utf-8") as lines:
@@ -46,16 +46,17 @@ class Mentions(unittest.TestCase):
             self.admin.say(MARKED)
             self.assertIn(PLAIN, next(line for line in lines if "PRIVMSG" in line))
         self.assertEqual(self.admin.heard(), [MARKED])
-        self.assertEqual(next(data["text"] for name, data, _ in events if name == "message"), PLAIN)
-        self.assertEqual(self.ann.texts(self.server, "lobby"), [PLAIN])
+        self.assertEqual(next(data["text"] for name, data, _ in events if name == "message"), MARKED)
+        self.assertEqual(self.ann.texts(self.server, "lobby"), [MARKED])
         self.ann.ask(self.server, "PUT", "me/timers/one?at=2090-03-29T09:00:00Z&room=lobby", MARKED.encode())
-        self.assertEqual(self.get("me/timers")["timers"][0]["text"], PLAIN)
+        self.assertEqual(self.get("me/timers")["timers"][0]["text"], MARKED)
         with closing(self.ann.connect(self.server)) as slack:
             slack.request("GET", "/api/conversations.history?channel=lobby", headers={"Authorization": f"Bearer {self.ann.token}"})
             self.assertRegex(json.load(slack.getresponse())["messages"][0]["text"], r"^<@\w+> power is off, @crew, see `@max log`$")
-        for form in ("text", "json"):
+        for form, expected in (("text", PLAIN), ("json", MARKED)):
             command = [PROGRAM, "client", "--connect", self.server.address, "--name", form, "--room", "lobby", "--history", "1", "--format", form]
-            self.assertIn(PLAIN, subprocess.run(command, input="", env=ENV, check=True, capture_output=True, text=True).stdout)
+            printed = subprocess.run(command, input="", env=ENV, check=True, capture_output=True, text=True).stdout
+            self.assertIn(expected, printed if form == "text" else json.dumps(json.loads(printed), ensure_ascii=False))
         self.cluster.run("export", self.folder / "n1", "--room", "lobby", "--html", "--to", self.folder / "out.zip")
         with zipfile.ZipFile(self.folder / "out.zip") as archive:
             pages = "".join(archive.read(name).decode() for name in archive.namelist() if name.endswith(".html"))
@@ -64,7 +65,7 @@ class Mentions(unittest.TestCase):
     def test_an_edit_of_the_fetched_text_mentions_the_same_people(self):
         path = f"rooms/lobby/messages/{self.ann.post(self.server, 'lobby', MARKED)}"
         self.ann.ask(self.server, "PATCH", path, self.get(path)["text"] + " (solved)")
-        self.assertEqual([self.get(path)[field] for field in ("text", "mentions")], [PLAIN + " (solved)", ["max", "crew"]])
+        self.assertEqual([self.get(path)[field] for field in ("text", "mentions")], [MARKED + " (solved)", ["max", "crew"]])
 
     def test_a_person_finds_a_mention_by_its_present_display_name(self):
         def search(query, typed=True):

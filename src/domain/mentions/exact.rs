@@ -4,8 +4,8 @@
 //! with a narrow space. No display name has one, because its white space is stored as plain spaces. So all versions since 0.5 find the
 //! same account, and show a readable text.
 //!
-//! The leader [removes](without_marks) these marks unless they change whom the message mentions. The protocol and the export carry the
-//! remaining marks, because their readers find the mentions again. Everything else hands out the [`plain`] text.
+//! The leader [removes](without_marks) these marks unless they change whom the message mentions. The protocol, the HTTP API and JSON output carry the
+//! remaining marks, because released programs send such a text back. Everything else hands out the [`plain`] text.
 
 use std::borrow::Cow;
 
@@ -47,17 +47,9 @@ pub(crate) fn without_marks(text: &str) -> Option<String> {
     (plain != text).then_some(plain)
 }
 
-/// `text` as people and programs get it.
+/// `text` as people get it.
 pub(crate) fn plain(text: &str) -> Cow<'_, str> {
     without_marks(text).map_or(text.into(), Cow::Owned)
-}
-
-/// The names that have a mark in `text`.
-#[cfg(all(feature = "replicated-log", feature = "web"))]
-pub(crate) fn marked_names(text: &str) -> std::collections::BTreeSet<&str> {
-    let names =
-        text.split(['@', '＠']).skip(1).filter_map(|rest| Some(rest.split_once([END, SPACE])?.0));
-    names.filter(|name| name.chars().all(is_in_name)).collect()
 }
 
 /// `text` in which each mention of one of `names` is exact.

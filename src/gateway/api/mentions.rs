@@ -3,10 +3,9 @@
 use serde_json::Value;
 
 use super::bot::{Bot, content_of};
-use crate::domain::Index;
 use crate::domain::content::reach::{Missed, Reach, ReachRequest};
 use crate::domain::ids::Name;
-use crate::domain::mentions::exact::{marked_names, with_marks};
+use crate::domain::mentions::exact::with_marks;
 use crate::gateway::web::response::Response;
 
 /// The longest value of the header, in bytes.
@@ -22,14 +21,6 @@ pub(super) fn exact(text: &str, listed: &Value) -> String {
 }
 
 impl Bot<'_, '_> {
-    /// The new `text` of the message at `index`, whose exact mentions stay exact: a program fetches a text without their marks.
-    /// If the message cannot be read, the edit itself says why.
-    pub(super) fn with_former_marks(&mut self, text: &str, room: &str, index: Index) -> String {
-        let former = text.contains(['@', '＠']).then(|| self.message(room, index).ok()).flatten();
-        let former = former.as_ref().map_or("", |former| former.content.text());
-        with_marks(text, &(&marked_names(former) - &marked_names(text)))
-    }
-
     /// The mentions in `text` that miss somebody in `room`. The message is stored already, so a failure of this question is no error.
     pub(super) fn missed_by(&mut self, text: &str, room: &str) -> Vec<Missed> {
         let answer = ReachRequest::message(text, room).and_then(|request| self.ask(request).ok());

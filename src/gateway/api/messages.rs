@@ -206,9 +206,8 @@ pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiE
     let change = Change::of(call)?;
     let (mut bot, Draft { text, .. }) = draft_of(call)?;
     let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
-    let index = number_of("id", id)?;
-    let edit = Edit { index, text: bot.with_former_marks(&text, &request.room_id, index) };
-    change.write(&mut bot, request.with_content(&edit), &text, &edit.text)
+    let edit = Edit { index: number_of("id", id)?, text };
+    change.write(&mut bot, request.with_content(&edit), &edit.text, &edit.text)
 }
 
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {

@@ -9,7 +9,6 @@ use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json, view};
 use crate::domain::content::home::{HomeAnswer, HomeRequest};
 use crate::domain::content::timer::{NO_TIMER, TimerList, TimerRequest};
-use crate::domain::mentions::exact;
 use crate::domain::{Kind, Message};
 
 fn request(content: &TimerRequest) -> Message {
@@ -22,7 +21,7 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let TimerList { timers } = content_of(&bot.ask(request(&TimerRequest::List))?)?;
     let shown = timers.into_iter().map(|it| {
         let room = Some(it.room_id).filter(|it| !it.is_empty());
-        json!({ "id": it.id, "at": view::time(it.at), "text": exact::plain(&it.text), "room": room })
+        json!({ "id": it.id, "at": view::time(it.at), "text": it.text, "room": room })
     });
     Ok(json(200, &json!({ "timers": shown.collect::<Vec<_>>() })).into())
 }

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use crate::domain::content::Update;
-use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Message, TextKind};
 
 /// A time in milliseconds since 1970, in the form of RFC 3339.
@@ -36,7 +35,7 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
         "mentions": mentions,
         "time": time(details.written_ms.or(msg.timestamp).unwrap_or(0)),
         "kind": kind,
-        "text": exact::plain(said.text),
+        "text": said.text,
         "edited": details.edited_ms.map(time),
         "thread": details.thread,
         "in_room": details.in_room,
