@@ -28,8 +28,7 @@ enum Cover {
 
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
-    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::MentionGroup])),
-    (&[K::Quotation], Deeds(&[V::Quote])),
+    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::MentionGroup])),
     (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
     (&[K::Edit], Deeds(&[V::Edit])),
     (&[K::Delete], Deeds(&[V::Delete])),
@@ -68,7 +67,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Team], Deeds(&[V::AddEmoji, V::SetGroup, V::SetMeeting])),
     (&[K::Enrol], Left("it admits a machine, and changes nothing for people; `make operation-test` sends it")),
     (&[K::Delivered], Left("it is a position, and gives no right; `make bots-test` sends it")),
-    (&[K::Events, K::Command], NoChange),
+    (&[K::Events, K::Command, K::Quotation], NoChange),
     (&[K::History, K::Search, K::Stats, K::Users, K::Thread, K::Rooms, K::Inbox, K::Directory, K::Roster], NoChange),
     (&[K::Presence, K::Resume, K::People, K::Marked, K::Home, K::Download, K::Status, K::Resolve], NoChange),
     (&[K::Ack, K::Error, K::Update, K::Typing, K::Heartbeat, K::Discovery, K::Hello], NoChange),
