@@ -64,7 +64,7 @@ class Mentions(unittest.TestCase):
 
     def test_an_edit_of_the_fetched_text_mentions_the_same_people(self):
         path = f"rooms/lobby/messages/{self.ann.post(self.server, 'lobby', MARKED)}"
-        self.ann.ask(self.server, "PATCH", path, self.get(path)["text"] + " (solved)")
+        self.ann.ask(self.server, "PATCH", path, (self.get(path)["text"] + " (solved)").encode())
         self.assertEqual([self.get(path)[field] for field in ("text", "mentions")], [MARKED + " (solved)", ["max", "crew"]])
 
     def test_a_person_finds_a_mention_by_its_present_display_name(self):

@@ -89,6 +89,8 @@ class Recovery(MachineCase):
         ann.post(main, "board", "the contract")
         until("lyon has a copy", lambda: bob.ask(lyon, "GET", "rooms/board/messages")[1].get("messages"))
         lyon.operate("settings", "set", "retain", "1s", "--yes")
+        # These messages expire too. In a private room of lyon, main has no copy of them that could be counted.
+        bob.ask(lyon, "POST", "rooms", '{"title": "shop", "private": true}', JSON)
         until("lyon has dropped it", lambda: bob.post(lyon, "shop", "time passes") and not bob.texts(lyon, "board"))
 
         for words in (["room", "move", "bord", "--to", "lyon"], ["room", "move", "board", "--to", "lion"], ["site", "remove", "mian"]):

@@ -63,7 +63,8 @@ pub(crate) fn with_marks(text: &str, names: &std::collections::BTreeSet<&str>) -
     for atom in atoms(text, |typed| names.contains(typed)) {
         // A user name has no capital, so `@Max Power` beside `@max` stays a display name.
         let typed = text[atom.whole.clone()].trim_start_matches(['@', '＠']);
-        if atom.kind == AtomKind::Name && names.contains(typed) {
+        let is_marked = text[atom.whole.end..].starts_with([END, SPACE]);
+        if atom.kind == AtomKind::Name && names.contains(typed) && !is_marked {
             marked.push_str(&text[done..atom.whole.end]);
             marked.push(END);
             done = atom.whole.end;
