@@ -27,6 +27,15 @@ def covers(found, wanted):
     return found == wanted
 
 
+def expect_new_numbers(found, wanted):
+    """The archive of 0.6.0 has two links. After an import, each must have the new number of its message."""
+    ids = {message["text"]: message["id"] for message in found}
+    for old, when in (484, "early"), (1625, "late"):
+        new = ids[f"@max\u200a power is out {when}"]
+        for message in wanted:
+            message["text"] = message["text"].replace(f"#racks/{old}", f"#racks/{new}")
+
+
 def emoji_at(server, name, token):
     """The name of each of the team's emoji, and the hash of its picture."""
     with Client(server, name, token, rooms=()) as client, contextlib.closing(connect(server)) as connection:
@@ -200,6 +209,8 @@ class Release4(Release3):
             token = cluster.operate("user", "token", reader).stdout.strip()
             for room, wanted in expected["view"][reader].items():
                 found = view_of(cluster.servers[0], reader, token, room)
+                if room == "racks" and isinstance(wanted, dict):
+                    expect_new_numbers(found["messages"], wanted["messages"])
                 self.assertTrue(covers(found, wanted), (reader, room, found, wanted))
 
 

@@ -79,11 +79,24 @@ class Features(SiteCase):
         bob.say("the zebra " + "is long".rjust(800) * 1200)
         bob.say("a zebra in private", "ann+bob")
 
+        def answer(client, query):
+            """None while the server asks for a retry: it charges a client the time of each search, which is long on a busy machine."""
+            try:
+                return client.ask("SEARCH", content={"query": query})
+            except AssertionError as refusal:
+                if "NOT_READY" not in str(refusal):
+                    raise
+                return None
+
+        def results(client, query):
+            return until("the search is answered", lambda: answer(client, query))["content"]["messages"]
+
         def found(word):
-            return [it["room_id"] for it in cem.ask("SEARCH", content={"query": word})["content"]["messages"]]
+            return [said["room_id"] for said in results(cem, word)]
 
         self.assertEqual(until("it is found", lambda: found("zebra from:bob")), ["lobby"])
-        [long] = until("it is found", lambda: bob.ask("SEARCH", content={"query": "zebra in:lobby"})["content"]["messages"])
+        [long] = until("it is found", lambda: results(bob, "zebra in:lobby"))
+        self.assertEqual(results(bob, "okapi"), [])
         bob.ask("EDIT", room_id="lobby", content={"index": long["seq"], "text": "the okapi"})
         until("only the new text is found", lambda: found("okapi") and not found("zebra"))
 
