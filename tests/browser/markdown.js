@@ -1,5 +1,5 @@
 // Checks of the page's Markdown, which test_parts.py runs in the page. Each function returns what is wrong.
-({ formatted, mentions }, cases) => {
+({ formatted }, { mentions }, cases) => {
   const shown = (text, length) => {
     const body = document.createElement("div");
     body.append(...formatted(text, "ann", length, (name) => ["bob", "x", "x_"].includes(name), (name) => ({ design: "design", продажи: "prodazhi" })[name]));

@@ -49,7 +49,8 @@ class Texts(Case):
         cases = (Path(__file__).parents[1] / "markup.json").read_text()
         self.addCleanup(page.call, "/timeouts", page.call("/timeouts"))
         page.call("/timeouts", {"script": 120_000})
-        wrong = page.js(f"const check = {checks} return import('./chat/text/text.js').then((text) => check(text, {cases}))")
+        modules = "Promise.all(['formatted', 'text'].map((name) => import(`./chat/text/${name}.js`)))"
+        wrong = page.js(f"const check = {checks} return {modules}.then((modules) => check(...modules, {cases}))")
         self.assertEqual(wrong, {"table": [], "property": [], "hostile": []})
 
     def test_emoji_are_completed_replaced_and_picked(self):

@@ -42,7 +42,7 @@ class Pasting(Case):
         page.devtools("Page.setBypassCSP", enabled=True)
         self.addCleanup(page.devtools, "Page.setBypassCSP", enabled=False)
         page.reload()
-        modules = "Promise.all(['text', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
+        modules = "Promise.all(['formatted', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
         script = f"const check = {Path(__file__).with_name('pasting.js').read_text()} return {modules}.then((modules) => check(...modules, ...arguments))"
         for first in range(0, int(os.environ.get("ROUNDS", "200")), 50):
             self.assertEqual(page.js(script, int(os.environ.get("SEED", "108")) + first, 50), [])

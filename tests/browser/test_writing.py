@@ -36,7 +36,7 @@ class Commands(Case):
         """ROUNDS=5000 formats more texts."""
         page = self.browser(self.cluster(["127.0.0.1"]).url())
         checks, payloads = (Path(__file__).with_name(name).read_text() for name in ("editing.js", "payloads.txt"))
-        modules = "Promise.all(['text', 'editing', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
+        modules = "Promise.all(['formatted', 'editing', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
         script = f"const check = {checks} return {modules}.then((modules) => check(...modules, ...arguments))"
         nothing = {"selections": [], "examples": [], "pastes": [], "attacks": []}
         self.maxDiff = None

@@ -1,7 +1,7 @@
 // The chat page: begins and ends sessions, and connects the page's own buttons and keys.
 //
 //   connection.js ── session.js ──▶ events.js ──▶ roster.js, rooms.js, people.js (what is known) ──▶ view.js (what is seen)
-//        ▲
+//        ▲                           └──▶ news.js ──▶ news_view.js (notices, notifications, the timeline)
 //        └── state.js ◀── navigation.js, messaging.js (what the user does)
 
 // First, because it begins to connect.
@@ -25,16 +25,20 @@ import { showPins } from "./lists/pins.js";
 import { placeAt, showPlace } from "./lists/places.js";
 import { closeList } from "./lists/side_panel.js";
 import { openNextUnread } from "./lists/unread.js";
+import { showBotReply } from "./messages/bot_commands.js";
 import { startCall } from "./messages/calls.js";
 import { timers } from "./messages/timers.js";
+import { startsTyping } from "./messages/typing.js";
 import { keepCopy, removeCopy, showCopiedRooms } from "./model/offline_copy.js";
 import { showCard } from "./shell/card.js";
 import { stopRinging } from "./shell/ringing.js";
 import { linkIn, takeLink } from "./messages/jump.js";
 import { Members } from "./model/members.js";
 import { ofUser } from "./model/memory.js";
-import { changeUnsent, send } from "./messages/messaging.js";
+import { send } from "./messages/messaging.js";
 import { roomNames, shownNames } from "./model/names.js";
+import { subscribe } from "./model/news.js";
+import { newsView } from "./shell/news_view.js";
 import * as go from "./shell/navigation.js";
 import { say, warn } from "./shell/notice.js";
 import { onNotificationClick } from "./shell/offline.js";
@@ -46,7 +50,7 @@ import * as questions from "./session/questions.js";
 import { Reach } from "./session/reach.js";
 import { Reading } from "./model/reading.js";
 import { LOBBY, Roster, isRoom } from "./model/roster.js";
-import { act, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
+import { act, changeUnsent, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
 import { counted } from "./text/text.js";
 import { offerMemberList } from "./shell/member_list.js";
 import { offerOwnMenu } from "./shell/own_menu.js";
@@ -269,6 +273,8 @@ function onRenamed(name, to) {
 
 const handlers = {
   ...roomHandlers,
+  typing: startsTyping,
+  botReply: showBotReply,
   online: () => {
     settleIn();
     showSoon();
@@ -410,6 +416,9 @@ onChange(() => {
   keepCopy();
   if (chat.present && !$("chat").hidden) refresh(inbox.badge);
 });
+
+chat.sees = (room, root) => (root ? threadPanel.isLooking(root) : go.isLooking(room));
+subscribe(newsView);
 
 offerMail();
 entrance.open();

@@ -2,7 +2,8 @@
 
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, command, hint } from "../widgets/dialog.js";
-import { $, element, facts } from "../widgets/dom.js";
+import { $, element } from "../widgets/dom.js";
+import { facts } from "../session/served.js";
 
 /** @param {string} text */
 const paragraph = (text) => element("p", {}, text);

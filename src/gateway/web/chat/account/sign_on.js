@@ -9,8 +9,9 @@ import { randomHex } from "../session/session_state.js";
 import { askAnyServer } from "../session/stranger.js";
 import { registration } from "../shell/offline.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
-import { $, element, facts } from "../widgets/dom.js";
-import { deviceName } from "./device.js";
+import { $, element } from "../widgets/dom.js";
+import { facts } from "../session/served.js";
+import { deviceName } from "../session/device.js";
 import { NameFields } from "./user_name.js";
 import { resetAddress } from "../widgets/layers.js";
 

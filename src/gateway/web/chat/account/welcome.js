@@ -3,7 +3,8 @@
 import { linkIn } from "../messages/jump.js";
 import { teamName } from "../model/home.js";
 import { askStatus } from "../session/dial.js";
-import { $, facts } from "../widgets/dom.js";
+import { $ } from "../widgets/dom.js";
+import { facts } from "../session/served.js";
 import { showHowToGetAccount } from "./no_account.js";
 import { offerSignOn } from "./sign_on.js";
 import { NameFields, asUserName, checkedUserName } from "./user_name.js";

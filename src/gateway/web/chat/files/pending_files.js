@@ -7,7 +7,7 @@
 // The unsent messages are the truth: `followUnsent` starts and ends uploads to match them.
 
 import { numbered } from "../messages/commands.js";
-import { forgetFile, keepFile } from "./file_store.js";
+import { forgetFile, keepFile } from "../model/file_store.js";
 import { warn } from "../shell/notice.js";
 import { act, changed, chat } from "../model/state.js";
 import { isolated } from "../text/text.js";

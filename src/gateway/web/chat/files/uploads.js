@@ -2,7 +2,7 @@
 // Once the message is sent, pending_files.js takes them over.
 
 import { element } from "../widgets/dom.js";
-import { keptFile } from "./file_store.js";
+import { keptFile } from "../model/file_store.js";
 import { urlOf } from "./addresses.js";
 import { warn } from "../shell/notice.js";
 import { prepared, squareOf } from "./pictures.js";

@@ -36,8 +36,6 @@ export const hasTag = (text, name) => tagsOf(text).slice(6, -1).split(";").some(
 export const wordsOf = (text) => withoutCommand(actionOf(text) ?? text);
 // The same, but empty if they only stand in for its quotation or its `files`.
 export const commentOf = (text, files) => ([hasTag(text, "quote") && FORWARDED, files && namesOf(files)].includes(wordsOf(text)) ? "" : wordsOf(text));
-// The new topic, if a server has written that into the history.
-export const topicOf = (text) => /^\u0001TOPIC ([^]*)\u0001$/.exec(text)?.[1];
 // What the sender does, if the text says that; as in src/domain/chat_text.rs.
 export function actionOf(text) {
   const said = withoutTags(text);

@@ -57,7 +57,7 @@ export function explain(sentence) {
 }
 
 export class Jump {
-  // What the timeline shows in place of the room, if anything.
+  /** What the timeline shows in place of the room, if anything. @type {Excerpt | null} */
   excerpt = null;
 
   // `hooks`: ask(type, content, room) asks the server. changed() is called when messages have arrived, gone(seq) when a message

@@ -11,16 +11,9 @@ import { warnOfMissed } from "./missed.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
 import { people } from "../model/people.js";
-import { act, ask, changed, chat, isModerator } from "../model/state.js";
+import { act, ask, changeUnsent, changed, chat, isModerator } from "../model/state.js";
 
 /** @typedef {import("./composer.js").Composer} Composer @typedef {import("../model/rooms.js").Room} Room */
-
-/** @param {() => void} change changes the unsent messages, which are then stored */
-export function changeUnsent(change) {
-  change();
-  chat.connection.save();
-  changed();
-}
 
 /**
  * @param {string} room @param {string} text

@@ -27,7 +27,8 @@ class Thread extends Room {
   /** @param {Room} room @param {number} root */
   constructor(room, root) {
     super(room.id, room.me, Infinity);
-    Object.assign(this, { room, root, updates: room.updates, listing: room.listing });
+    Object.assign(this, { room, updates: room.updates, listing: room.listing });
+    this.root = root;
   }
 
   shows({ seq }) {

@@ -5,7 +5,8 @@ import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { colour } from "../text/code_colours.js";
-import { GROUPS, formatted, withoutMentionMarks } from "../text/text.js";
+import { formatted } from "../text/formatted.js";
+import { GROUPS, withoutMentionMarks } from "../text/text.js";
 import { element, icon } from "../widgets/dom.js";
 import { showOwnEmoji } from "../widgets/own_emoji.js";
 

@@ -1,32 +1,18 @@
-// What the session tells about rooms, messages and people, and what the page makes of it.
+// Applies what the session tells about rooms, messages and people. The views learn of it through news.js.
 
-import { noteRevision } from "../lists/loading.js";
+import { publish } from "./news.js";
 import { outdatedCopies } from "./offline_copy.js";
-import { ringFor, stopRinging } from "../shell/ringing.js";
-import { notify, readOut } from "../shell/attention.js";
-import { showBotReply } from "../messages/bot_commands.js";
-import { topicOf, wordsOf } from "../messages/commands.js";
-import { explain } from "../messages/jump.js";
-import { noteDeletion } from "../messages/linked.js";
-import { changeUnsent } from "../messages/messaging.js";
-import { isLooking, jump, open, replaceLostRoom, search, threadPanel, timeline, titleOf } from "../shell/navigation.js";
-import { say, warn } from "../shell/notice.js";
-import { nameOf, people } from "./people.js";
+import { people } from "./people.js";
 import * as questions from "../session/questions.js";
-import { noteDetails } from "../messages/quoted.js";
 import { CONVERSATIONS_MAX } from "./roster.js";
 import { conversation, partner } from "../session/session_state.js";
-import { act, ask, chat, routineWait } from "./state.js";
-import { isolated } from "../text/text.js";
-import { startsTyping, stopsTyping } from "../messages/typing.js";
+import { act, ask, changeUnsent, chat, routineWait } from "./state.js";
+import { topicOf } from "../text/text.js";
 
 // The page counts a new message at once. Where it may be wrong, the servers confirm the counts after this time.
 const RECOUNT_MS = 1000;
 // After a reply or an imported message in a listed room, so that a whole company does not ask at once.
 const RECOUNT_LATE_MS = 30_000;
-
-// A room, and the excerpt and the thread that may have messages of it.
-const copiesOf = (id) => [chat.rooms.get(id), jump.excerpt, threadPanel.thread].filter((one) => one?.id === id);
 
 function recount(ms) {
   if (chat.roster.isKept) chat.roster.refresher.soon(ms);
@@ -37,7 +23,7 @@ function onJoined({ room, replay, gap, topic, readUntil }) {
   known.topic = topic?.text ?? "";
   known.readTo(readUntil ?? 0);
   if (replay !== "again" && !chat.session.hasMembers) act(chat.session.put(questions.status(room)));
-  if (gap) warn(`Some messages of ${known.title} are on a server that is gone. They return with it.`);
+  if (gap) publish("gap", { room: known });
   // A message between the count and the join is in neither.
   recount(RECOUNT_MS);
 }
@@ -45,15 +31,7 @@ function onJoined({ room, replay, gap, topic, readUntil }) {
 function onClosed({ room, code, reason, isKicked }) {
   const known = chat.rooms.get(room);
   chat.roster.lose(room, isKicked || known === chat.present);
-  const wasJumping = jump.excerpt?.id === room && !jump.excerpt.isOpened;
-  const isShutOut = known?.isOpened && code === "NOT_ALLOWED";
-  const sentence = isShutOut ? `You are no longer in ${known.title}. It is only for those who are invited.` : `${known?.title ?? titleOf(room)}: ${reason}`;
-  // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
-  if (!wasJumping) setTimeout(warn, 0, sentence);
-  search.forget(room);
-  if (chat.present.id !== room) return;
-  replaceLostRoom();
-  if (wasJumping) explain(`This message is in ${titleOf(room)}, which you cannot open: ${reason}.`);
+  publish("closed", { id: room, room: known, code, reason });
 }
 
 function onHistory({ room, messages, asked }) {
@@ -65,9 +43,7 @@ function onHistory({ room, messages, asked }) {
   if (wasCatchingUp) chat.reading.keepMarker(known);
   dropArrived(known);
   chat.reading.catchUp(known);
-  if (known !== timeline.room) return;
-  if (wasCatchingUp) timeline.show(known);
-  else timeline.grew(count);
+  publish("history", { room: known, count, wasCatchingUp });
 }
 
 // A session that the servers have forgotten cannot ask whether a message arrived. The history can tell.
@@ -82,12 +58,16 @@ function onMessage({ room, chat: said }) {
   const known = chat.roster.enter(room);
   const { thread, imported } = known.detailsOf(said.seq) ?? {};
   const root = known.shows(said) ? undefined : thread;
-  const looks = root ? threadPanel.isLooking(root) : isLooking(known);
-  const message = known.add(said, looks || imported);
-  if (thread && thread === threadPanel.thread?.root) threadPanel.thread.add(said, imported || threadPanel.isLooking(thread));
-  if (!message) return;
-  if (thread) noteRevision(room);
-  stopsTyping(message.sender);
+  const isSeen = chat.sees(known, root);
+  const message = known.add(said, isSeen || imported);
+  if (message) noteNew(known, message, thread, imported);
+  if (message && !message.isMine && !imported && root && !isSeen && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);
+  const dropped = message && isSeen && !root ? known.trim() : 0;
+  publish("message", { room: known, said, message, thread, root, isSeen, isImported: imported, dropped });
+}
+
+// What a new message says about its sender and its room.
+function noteNew(known, message, thread, imported) {
   // A user who had only lost the connection is back.
   if (known.away.get(message.sender) === "") known.away.delete(message.sender);
   const isOrdinary = chat.session.hasMembers && known.listing && !known.isConversation && !(message.isMine && known.unread > 0);
@@ -96,14 +76,6 @@ function onMessage({ room, chat: said }) {
   if (!imported) known.topic = topicOf(message.text) ?? known.topic;
   chat.members.heard(known, message.sender);
   if (known.isPrivate) chat.roster.watchPartners();
-  if (looks && !root) timeline.shifted(-known.trim());
-  if (message.isMine || imported) return;
-  if (root && !looks && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);
-  if (root ? root === threadPanel.thread?.root : known === chat.present) readOut(`${nameOf(message.sender)}: ${wordsOf(message.text).slice(0, 300)}`);
-  // The inbox tells an account of its mentions and replies.
-  const isTold = !looks && (chat.roster.isKept ? known.notify === "all" && !root : message.isMention);
-  if (isTold) tellOf(message, known);
-  else ringFor(message, known);
 }
 
 /** Tells of the last message of a room that has just appeared: it may have come before the join. @param {import("./rooms.js").Room} room */
@@ -112,29 +84,24 @@ export async function tellOfLast(room) {
   const [last] = (await ask("HISTORY", { last: 1 }, room.id).catch(() => undefined))?.messages ?? [];
   const { sender_id: sender, message_id: id, content: text, seq, timestamp: at } = last ?? {};
   const isNews = seq > (room.listing.read_index ?? 0) && sender !== room.me && !room.byKey.has(`${sender}/${id}`);
-  if (isNews && room.shows(last) && !room.detailsOf(seq)?.imported) tellOf({ sender, text, seq, at }, room);
-}
-
-async function tellOf(message, room) {
-  const { sender, text, seq } = message;
-  if (people.isTeam) await people.learn([sender, ...(room.isGroup ? room.listing.invited ?? [] : [])]);
-  if (ringFor(message, room)) return;
-  const title = room.isPrivate ? nameOf(sender) : `${isolated(nameOf(sender))} in ${room.title}`;
-  notify(title, text, room.id, open, seq);
-  if (room !== chat.present) readOut(`New message from ${title}`);
+  if (isNews && room.shows(last) && !room.detailsOf(seq)?.imported) publish("missed", { room, message: { sender, text, seq, at } });
 }
 
 function onUpdated({ room, update }) {
   const { seq, sender_id: name, message_id: id, content } = update;
   chat.rooms.get(room)?.updates.set(seq, update);
-  noteDetails(seq, content);
-  // Without a position, it only accompanies an answer.
-  if (update.position !== undefined) noteRevision(room);
-  if (typeof content?.text !== "string") return;
-  for (const copy of copiesOf(room)) copy.edit(name, id, content.text);
-  if (content.cause !== "edit") return;
-  search.remove(seq);
+  if (typeof content?.text === "string") {
+    chat.rooms.get(room)?.edit(name, id, content.text);
+    if (content.cause === "edit") outdatedCopies.add(room);
+  }
+  publish("updated", { id: room, update });
+}
+
+function onDeleted({ room, name, id, seq }) {
+  chat.rooms.get(room)?.remove(name, id);
   outdatedCopies.add(room);
+  publish("deleted", { id: room, sender: name, messageId: id, seq });
+  recount(RECOUNT_MS);
 }
 
 function onChanged({ what, name, room, content }) {
@@ -148,7 +115,7 @@ function onChanged({ what, name, room, content }) {
   else if (what === "READ") known?.readTo(content.until);
   else if (what === "KICK" && known) {
     known.members.delete(content.user);
-    say(`${isolated(nameOf(name))} removed ${isolated(nameOf(content.user))} from ${known.title}. ${isolated(content.reason)}`);
+    publish("kicked", { room: known, by: name, user: content.user, reason: content.reason });
   } else if (what === "MODE" && !chat.session.hasMembers) act(chat.session.put(questions.status(room)));
   if (what === "KICK" || what === "MODE") chat.members.refresher.soon();
   if (what === "MODE") recount();
@@ -193,17 +160,7 @@ export const roomHandlers = {
   history: onHistory,
   message: onMessage,
   updated: onUpdated,
-  typing: startsTyping,
-  botReply: showBotReply,
-  deleted: ({ room, name, id, seq }) => {
-    for (const copy of copiesOf(room)) copy.remove(name, id);
-    noteRevision(room);
-    outdatedCopies.add(room);
-    noteDeletion(seq);
-    stopRinging(seq);
-    search.remove(seq);
-    recount(RECOUNT_MS);
-  },
+  deleted: onDeleted,
   changed: onChanged,
   own: onOwn,
   users: onUsers,

@@ -3,9 +3,9 @@
 //   welcome ──▶ ROOMS ──┬── answered: list the rooms, join them without history, move the browser's rooms to the servers once
 //                       └── no account, or refused: join the browser's rooms with their history, and count that
 
-import { labelOf, livelyRooms } from "./directory.js";
+import { livelyRooms } from "./directory.js";
 import { keepForUser, ofUser, pairs } from "./memory.js";
-import { warn } from "../shell/notice.js";
+import { publish } from "./news.js";
 import { people } from "./people.js";
 import * as questions from "../session/questions.js";
 import { Refresher } from "./refresher.js";
@@ -220,7 +220,7 @@ export class Roster {
 
   // A room that could not be joined has its own warning.
   #follow(id, content) {
-    return this.#change("FOLLOW", content, id).catch(({ reason }) => chat.rooms.has(id) && warn(`#${labelOf(id)}: ${reason}`));
+    return this.#change("FOLLOW", content, id).catch(({ reason }) => chat.rooms.has(id) && publish("followRefused", { id, reason }));
   }
 
   #followChosen() {

@@ -22,6 +22,8 @@ export const chat = {
   present: null,
   /** The role of the user's account, once the servers have told it. @type {string | undefined} */
   role: undefined,
+  /** Whether the user sees the newest messages of a room, or of its thread `root`. main.js lets the views answer. @type {(room: import("./rooms.js").Room, root?: number) => boolean} */
+  sees: () => false,
 };
 
 /** Whether the names and flags of servers mean something to the user: an admin, or somebody who tries a cluster without accounts. */
@@ -79,6 +81,13 @@ export function changed() {
   isDue = true;
   requestAnimationFrame(drawIfDue);
   setTimeout(drawIfDue, 250);
+}
+
+/** @param {() => void} change changes the unsent messages, which are then stored */
+export function changeUnsent(change) {
+  change();
+  chat.connection.save();
+  changed();
 }
 
 /** Resolves after the next frame. */

@@ -1,6 +1,6 @@
 // Timers that also run on time in a hidden tab. Browsers slow the timers of a hidden page down to one a minute, but not those of a worker.
 
-import { ownFile } from "../widgets/dom.js";
+import { ownFile } from "./served.js";
 
 const due = new Map();
 let last = 0;

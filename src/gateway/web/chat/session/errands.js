@@ -4,7 +4,7 @@
 // ends. The chat then uses that token, so that a reset or a revocation ends it: src/server/replicated_log/commands/own_login.rs.
 
 import { Connection } from "./connection.js";
-import { deviceName } from "../account/device.js";
+import { deviceName } from "./device.js";
 import { HOME } from "./dial.js";
 import { ofAll } from "../model/memory.js";
 import { askOver } from "../model/state.js";

@@ -3,10 +3,9 @@
 // A server counts as blocked if a connection to it failed, and the cluster says after that that it is alive.
 
 import { HOME, isReachable } from "./dial.js";
-import { facts } from "../widgets/dom.js";
+import { facts } from "./served.js";
 import { keepForAll } from "../model/memory.js";
-import { showRisk } from "../shell/notice.js";
-import { isUntrusted } from "../shell/offline.js";
+import { publish } from "../model/news.js";
 
 // A server that was reached is tried again after this time: a browser forgets a certificate that was accepted by hand.
 const VERIFIED_MS = 10 * 60_000;
@@ -38,7 +37,7 @@ export class Reach {
     const blocked = others.filter(({ address }) => this.#failed.has(address));
     // A failure to reach a dead server says nothing about this browser.
     this.#failed = new Set(blocked.map(({ address }) => address));
-    showRisk(session.server, blocked, await isUntrusted);
+    publish("reach", { here: session.server, blocked });
     const changes = await Promise.all(others.map(({ address }) => this.#try(address)));
     if (changes.includes(true)) this.ask();
   }

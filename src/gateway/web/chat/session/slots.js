@@ -2,7 +2,7 @@
 // tab locks. When the tab or the browser closes, the lock ends and the slot stays: the next tab goes on with that session, so that the
 // servers recognise a message that they already have.
 
-import { forgetFile } from "../files/file_store.js";
+import { forgetFile } from "../model/file_store.js";
 import { ALL, keepForTab, keysWith, load, ofTab, remove, store } from "../model/memory.js";
 import { randomHex } from "./session_state.js";
 

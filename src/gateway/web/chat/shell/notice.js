@@ -1,7 +1,8 @@
 // The lines above the messages: one for what happens now, and one for what this browser could not do if its server died.
 
 import { knowsServers } from "../model/state.js";
-import { $, element, facts } from "../widgets/dom.js";
+import { $, element } from "../widgets/dom.js";
+import { facts } from "../session/served.js";
 import { isCovered } from "../widgets/layers.js";
 import { isAllStored } from "../model/memory.js";
 

@@ -4,7 +4,7 @@ import { showCopiedMessages } from "../model/offline_copy.js";
 import { changed } from "../model/state.js";
 import { after } from "../session/clock.js";
 import { whyNoSocket } from "../session/dial.js";
-import { facts } from "../widgets/dom.js";
+import { facts } from "../session/served.js";
 import { clearNotice, warnOffline } from "./notice.js";
 
 // A page that has just opened gets this long to connect.

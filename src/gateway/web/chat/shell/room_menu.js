@@ -10,7 +10,8 @@ import { leaveRoom, mayInvite, showInvitation } from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { showMemberList } from "./member_list.js";
 import { ask, chat, isModerator } from "../model/state.js";
-import { formatted, isolated } from "../text/text.js";
+import { formatted } from "../text/formatted.js";
+import { isolated } from "../text/text.js";
 import { showWriters } from "./writers.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../widgets/dialog.js").Item} Item */

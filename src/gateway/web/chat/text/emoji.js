@@ -1,6 +1,6 @@
 // The table of emoji, names such as :tada:, and the emoji that the user has used. The table is loaded when it is first needed.
 
-import { ownFile } from "../widgets/dom.js";
+import { ownFile } from "../session/served.js";
 import { pictureOf } from "../widgets/own_emoji.js";
 import { home } from "../model/home.js";
 import { atomsOf } from "./markdown.js";

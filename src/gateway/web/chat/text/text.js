@@ -1,105 +1,11 @@
-// Turns the texts of users into elements. They become text nodes, and are never parsed as markup.
+// Small functions on the texts and names of users. The model uses them, so they build no elements.
 
-import { element } from "../widgets/dom.js";
-import { styleRuns, withoutStyles } from "./irc_styles.js";
-import { atomsOf, parse } from "./markdown.js";
-import { SEPARATOR } from "./marks.js";
+import { withoutStyles } from "./irc_styles.js";
+import { atomsOf } from "./markdown.js";
 
 // The names that mention several people.
 export const GROUPS = ["here", "channel"];
-const means = (name, me) => name === me || GROUPS.includes(name);
-
-/**
- * The text of a message, with its Markdown, links, names and the styles of IRC.
- * @param {string} styled
- * @param {string} me The user's own name.
- * @param {number} length It ends after about this many characters: a link stays whole, and a block of code that is cut stays a block.
- * @param {(name: string) => boolean} isKnown Whether "@name" is a mention.
- * @param {(name: string) => string | undefined} roomOf The id of the room that "#name" means.
- * @param {import("./markdown.js").ShownAt} [shownAt]
- * @returns {(Node | string)[]}
- */
-export function formatted(styled, me, length = Infinity, isKnown = () => false, roomOf = () => undefined, shownAt = undefined) {
-  const text = withoutStyles(styled);
-  const end = cut(text, length).length;
-  const inStyles = styler(text, styleRuns(styled));
-  const made = (nodes) => nodes.flatMap(madeOf);
-  const madeOf = (node) => {
-    const { tag, inner, children, number, className, label, name } = node;
-    if (!tag) return inStyles(withoutSeparators(text, node));
-    // The headings of messages are no part of the page's outline.
-    if (tag === "heading") return holding("p", { className: `heading ${className}` }, made(children));
-    if (tag === "table") return element("div", { className: "table", tabIndex: 0 }, holding(tag, {}, made(children)));
-    if (children) return holding(tag, { ...(number && { value: number }), ...(className && { className }) }, made(children));
-    const typed = text.slice(inner.from, inner.to);
-    if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, [typed]);
-    if (tag === "name" && !name) return typed;
-    if (tag === "name") return withData(element("span", { className: means(name, me) ? "at me" : "at", dir: "ltr" }, typed), "name", name);
-    if (tag === "room") return element("a", { className: "room-link", href: `#${roomOf(typed.toLowerCase())}` }, `#${typed}`);
-    const code = cut(typed, Math.max(0, end - node.from));
-    if (tag === "escaped") return code.replace(/\\([`\]])/g, "$1");
-    if (tag === "code") return element("code", { dir: "ltr" }, code);
-    const lines = node.parts.flatMap(({ from, to }) => inStyles({ from, to: Math.min(to, inner.from + code.length) }));
-    return withData(element("pre", { tabIndex: 0, dir: "ltr" }, holding("code", {}, lines)), "language", name);
-  };
-  return joined(made(parse(text, end, (name) => (name[0] === "#" ? Boolean(roomOf(name.slice(1))) : means(name, me) || isKnown(name)), shownAt)));
-}
-
-/** A range of plain text without the separators at its ends, where marks stand. @param {string} text @param {{from: number, to: number}} range */
-function withoutSeparators(text, { from, to }) {
-  const range = { from, to };
-  while (range.from < to && text[range.from] === SEPARATOR) range.from += 1;
-  while (range.to > range.from && text[range.to - 1] === SEPARATOR) range.to -= 1;
-  return range;
-}
-
-/** @param {HTMLElement} node @param {string} key @param {string} [value] */
-function withData(node, key, value) {
-  if (value) node.dataset[key] = value;
-  return node;
-}
-
-// The first `length` units of `text`, without half a character at the end.
-const cut = (text, length) => (text.length > length ? text.slice(0, length).replace(/[\ud800-\udbff]$/, "") : text);
-
-// A function that gives a range of `text` the styles of its `runs`. It must get the ranges in order.
-function styler(text, runs) {
-  let at = 0;
-  return ({ from, to }) => {
-    const nodes = [];
-    for (let start = from; start < to; ) {
-      while (runs[at + 1]?.from <= start) at += 1;
-      const { className } = runs[at];
-      const piece = text.slice(start, Math.min(runs[at + 1]?.from ?? to, to));
-      nodes.push(className ? element("span", { className }, piece) : piece);
-      start += piece.length;
-    }
-    return nodes;
-  };
-}
-
-// `nodes` with neighbouring texts as one.
-function joined(nodes) {
-  const all = [];
-  for (const node of nodes) {
-    if (typeof node === "string" && typeof all.at(-1) === "string") all[all.length - 1] += node;
-    else all.push(node);
-  }
-  return all;
-}
-
-const holding = (tag, properties, nodes) => element(tag, properties, ...joined(nodes));
-const link = (url, properties, nodes) => holding("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", ...properties }, nodes);
-
-// A label that looks like another address gets the real host beside it, because few people read a title.
-function labelledLink(url, label) {
-  const made = link(url, { title: url.href, dir: "auto" }, label);
-  const host = url.host || url.pathname;
-  const shown = made.textContent.normalize("NFKC");
-  const isTrue = [host, url.href, url.href.replace(/\/$/, "")].includes(shown);
-  if (!isTrue && /\S[.。@]\S|\/\//.test(shown)) made.dataset.host = host;
-  return made;
-}
+export const means = (name, me) => name === me || GROUPS.includes(name);
 
 /**
  * Whether a message mentions `me`: "@me", "@here" or "@channel" outside code and links.
@@ -113,6 +19,9 @@ export function mentions(styled, me, isAsInIrc = true) {
   // Names contain no special characters of regular expressions.
   return (isAsInIrc && new RegExp(`^${me}[:,：，]`, "i").test(text)) || atoms.some(({ tag }) => tag === "name");
 }
+
+// The new topic, if a server has written that into the history.
+export const topicOf = (text) => /^\u0001TOPIC ([^]*)\u0001$/.exec(text)?.[1];
 
 // A user's text inside a sentence of the page. Its direction of writing does not spread to the sentence.
 export const isolated = (text = "") => `\u2068${withoutStyles(text)}\u2069`;

@@ -3,9 +3,6 @@
 /** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
 
-// What the server has written into the page: {guests, proxy, authority}, each "yes" or "no".
-export const facts = document.body.dataset;
-
 // As in the style sheets: a thread, a list or the search has no room beside the messages.
 export const NARROW = matchMedia("(max-width: 62rem)");
 
@@ -56,6 +53,3 @@ export function walk(event, stops) {
   event.preventDefault();
   stops.at((stops.indexOf(document.activeElement) + step) % stops.length)?.focus();
 }
-
-/** The address of a file of this version of the page. @param {string} path from the folder `chat` */
-export const ownFile = (path) => new URL(path, document.querySelector("script").src);
