@@ -71,18 +71,17 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     loop {
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, room, label.clone())?;
-        node.core.limits.passwords = config.sign_on.passwords;
-        node.core.limits.outside = Some(started.clone());
-        node.core.limits.is_registration_open = config.registration_open;
-        node.core.limits.push_contact.clone_from(&config.push_contact);
-        node.core.limits.outbound.clone_from(&outbound);
-        node.core.limits.chat_url.clone_from(&config.chat_url);
-        node.core.limits.operation.original = crate::storage::original::read(&config.data());
-        node.core.limits.operation.has_proxy = !proxies.is_empty();
-        node.core.limits.operation.version = Some(env!("CARGO_PKG_VERSION").into());
-        node.core.limits.shared.clone_from(&shared);
-        node.core.limits.files.bytes_max = config.file_bytes_max.unwrap_or(FILE_BYTES_MAX);
-        node.core.limits.files.quota =
+        node.core.settings.passwords = config.sign_on.passwords;
+        node.core.settings.outside = Some(started.clone());
+        node.core.settings.is_registration_open = config.registration_open;
+        node.core.settings.push_contact.clone_from(&config.push_contact);
+        node.core.settings.outbound.clone_from(&outbound);
+        node.core.settings.chat_url.clone_from(&config.chat_url);
+        node.core.cluster.original = crate::storage::original::read(&config.data());
+        node.core.settings.has_proxy = !proxies.is_empty();
+        node.core.settings.shared.clone_from(&shared);
+        node.core.settings.file_bytes_max = config.file_bytes_max.unwrap_or(FILE_BYTES_MAX);
+        node.core.settings.file_quota =
             config.file_quota.unwrap_or(FILE_QUOTA).min(crate::domain::checked::NUMBER_MAX);
         match node.run_behind(outside, proxies.clone(), Some(&config.data()), &stop) {
             Err(StartError::OldCopy(reason)) => {

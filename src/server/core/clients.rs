@@ -54,7 +54,7 @@ impl Core {
         if let Some(conn) = self.conns.get_mut(&conn) {
             conn.role = Role::Client(session.into());
             conn.login = logged_in.then(|| user.into());
-            conn.work = self.limits.work.of_newcomer(conn.addr.ip());
+            conn.work = self.quotas.work.of_newcomer(conn.addr.ip());
         }
     }
 

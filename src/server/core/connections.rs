@@ -237,7 +237,7 @@ impl Core {
         let Some(known) = self.conns.get_mut(&conn) else { return Flow::Close };
         let (addr, is_stranger) = (known.addr, known.role == Role::New);
         if *error == RequestError::KeyNeeded {
-            self.limits.key_faults.tell(error, &addr, step.now);
+            self.key_faults.tell(error, &addr, step.now);
         } else {
             // Do not log errors of strangers, who could fill the disk. But operators must see those of servers.
             let is_of_server = matches!(
@@ -290,7 +290,7 @@ impl Core {
     pub(crate) fn check_connections(&mut self, step: &Step) {
         let mut silent = Vec::new();
         let drain = self.drain(step);
-        self.limits.work.expire(drain);
+        self.quotas.work.expire(drain);
         let conns = &mut self.conns;
         let is_unsettled = |conn: &Conn| conn.role == Role::New || conn.waiting.is_some();
         self.agenda.note_queue(step.now);
@@ -304,7 +304,7 @@ impl Core {
             {
                 silent.push((*id, conn.dialled.clone()));
             }
-            let is_paid_off = conn.work.is_over && !self.limits.work.hold_up(conn, drain);
+            let is_paid_off = conn.work.is_over && !self.quotas.work.hold_up(conn, drain);
             let Some(waiting) = &mut conn.waiting else { continue };
             let is_free = |name: &str| self.presence.holder_of_name(name, "", step.now).is_none();
             if step.now >= waiting.since + waiting.limit

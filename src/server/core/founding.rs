@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use crate::domain::content::operation::Original;
 use crate::domain::content::{ClusterIds, Hello};
 use crate::domain::{ClusterId, Kind, Message, RequestError};
 use crate::network::ConnId;
@@ -40,6 +41,8 @@ pub(crate) struct Cluster {
     ids: BTreeSet<ClusterId>,
     /// The id in designs where it never changes, once it is in the log.
     fixed_id: Option<ClusterId>,
+    /// The cluster from which this one was restored, if the restore used this server's data folder.
+    pub(crate) original: Option<Original>,
     /// Addresses to dial, and when.
     pub(crate) dials: Dials,
     /// How the server finds others and is found by them.
@@ -49,7 +52,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(super) fn new(config: &NodeConfig, now: Instant) -> Self {
         let dials = Dials::new(&config.peers, &config.address, now);
-        Self { ids: BTreeSet::new(), fixed_id: None, dials, discovery: Discovery::default() }
+        Self {
+            ids: BTreeSet::new(),
+            fixed_id: None,
+            original: None,
+            dials,
+            discovery: Discovery::default(),
+        }
     }
 
     /// The current and former ids.

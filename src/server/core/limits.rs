@@ -5,23 +5,17 @@
 //! | the server's time | the connection is not read for a while | [`work`] |
 //! | the bytes written per day, and the memory of stored messages | the request is refused | [`written`] |
 //! | the rooms that a user creates or is in | the request is refused | [`rooms_made`] |
-//! | guests | the client is refused | [`guests`] |
 //!
 //! No request is looked at while its connection pauses. After that, a CHAT meets the limits twice:
 //! [`admit_chats`](Core::admit_chats) before the engine gets it, and [`charge_chats`](Core::charge_chats) afterwards.
 
-use std::collections::BTreeSet;
-
+use crate::domain::Chat;
 use crate::domain::content::Limit;
-use crate::domain::{Chat, NodeId};
 use crate::server::core::clients::WAITING_BYTES_MAX;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::core::{ChatRequest, Core, Handled, not_ready};
 use crate::server::step::Step;
 
-mod files;
-mod guests;
-mod key_faults;
 mod rooms_made;
 mod work;
 mod written;
@@ -33,39 +27,15 @@ pub(crate) use written::Writer;
 
 /// What clients and strangers have used of their limits.
 #[derive(Debug, Default)]
-pub(crate) struct Limits {
+pub(crate) struct Quotas {
     /// The work that clients requested, per user and address.
     pub(super) work: SharedWork,
     /// How much each user has written.
     written: written::Written,
     /// Who created each room.
     rooms_made: rooms_made::RoomsMade,
-    /// Connections without the right cluster key, for the log.
-    pub(crate) key_faults: key_faults::KeyFaults,
-    /// The other servers that refused guests when they were last connected.
-    pub(crate) refusers: BTreeSet<NodeId>,
-    /// Whether guests may chat, if the chat has a value of its own. Then no machine's counts.
-    pub(crate) guests_of_chat: Option<bool>,
-    /// `None` if the server was not started from flags.
-    pub(crate) outside: Option<std::sync::Arc<dyn crate::server::settings::Outside>>,
     /// How many servers were rejected because of [`SERVERS_MAX`].
     pub(super) servers_refused: u64,
-    /// Whether the first password for a free name creates its account (`--registration open`).
-    pub(crate) is_registration_open: bool,
-    /// Whether passwords log in (`--passwords`).
-    pub(crate) passwords: crate::domain::content::login::Passwords,
-    pub(crate) provider: Option<crate::domain::provider::ProviderSettings>,
-    /// How the provider and push services are reached.
-    pub(crate) outbound: crate::domain::outbound::Outbound,
-    /// Where push services can reach the operator (`--push-contact`).
-    pub(crate) push_contact: Option<String>,
-    /// The chat's one address (`--chat-url`).
-    pub(crate) chat_url: Option<String>,
-    /// What the threads know of the disk, the bucket and the backups.
-    pub(crate) operation: crate::domain::content::operation::Operation,
-    /// The settings for a machine that joins.
-    pub(crate) shared: crate::domain::content::enrolment::Shared,
-    pub(crate) files: files::FileLimits,
 }
 
 impl Core {
@@ -96,19 +66,19 @@ impl Core {
 
     /// The use of the limits by name, for STATUS. The cluster has `rooms` rooms.
     pub(crate) fn limits_used(&self, rooms: usize, step: &Step) -> [(&'static str, Limit); 4] {
-        let (limits, settings) = (&self.limits, &self.config.limits);
+        let (quotas, limits) = (&self.quotas, &self.config.limits);
         let limit = |now, most, refused| Limit { now: now as u64, most: most as u64, refused };
-        let servers = limit(self.servers.len(), SERVERS_MAX, limits.servers_refused);
-        let rooms = limit(rooms, settings.rooms_max, limits.rooms_made.refused);
-        let [daily, memory] = limits.written.limits(settings, step.now);
+        let servers = limit(self.servers.len(), SERVERS_MAX, quotas.servers_refused);
+        let rooms = limit(rooms, limits.rooms_max, quotas.rooms_made.refused);
+        let [daily, memory] = quotas.written.limits(limits, step.now);
         [("servers", servers), ("rooms", rooms), daily, memory]
     }
 
     /// Forgets the use that has drained, and who made the rooms that no longer `exist`.
     pub(crate) fn expire_limits(&mut self, exists: impl Fn(&Self, &str) -> bool, step: &Step) {
-        self.limits.written.expire(step.now);
-        let mut made = std::mem::take(&mut self.limits.rooms_made);
+        self.quotas.written.expire(step.now);
+        let mut made = std::mem::take(&mut self.quotas.rooms_made);
         made.forget_unused(step.now, |room_id| exists(self, room_id));
-        self.limits.rooms_made = made;
+        self.quotas.rooms_made = made;
     }
 }

@@ -18,12 +18,15 @@ use crate::domain::{NodeId, RequestError, Room};
 use crate::network::ConnId;
 use crate::server::core::agenda::Agenda;
 use crate::server::core::connections::{Conn, LocalClient, Role};
+use crate::server::core::effective_settings::EffectiveSettings;
 use crate::server::core::failure_detector::FailureDetector;
 use crate::server::core::founding::Cluster;
 use crate::server::core::health_checks::Failover;
 use crate::server::core::heartbeat_stats::HeartbeatStats;
+use crate::server::core::jobs::Jobs;
+use crate::server::core::key_faults::KeyFaults;
 use crate::server::core::lifecycle::Lifecycle;
-use crate::server::core::limits::Limits;
+use crate::server::core::limits::Quotas;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::presence::Presence;
 use crate::server::core::time_sync::TimeSync;
@@ -38,10 +41,13 @@ pub(crate) mod clients;
 pub(crate) mod connections;
 pub mod dials;
 pub(crate) mod discovery;
+mod effective_settings;
 pub mod failure_detector;
 pub(crate) mod founding;
 pub mod health_checks;
 pub(crate) mod heartbeat_stats;
+pub(crate) mod jobs;
+mod key_faults;
 pub(crate) mod lifecycle;
 pub mod limits;
 pub(crate) mod members;
@@ -96,7 +102,13 @@ pub struct Core {
     /// The cluster that this server belongs to, and how it reaches the other servers.
     pub(crate) cluster: Cluster,
     /// What clients have used of their limits.
-    pub(crate) limits: Limits,
+    pub(crate) quotas: Quotas,
+    /// The settings in force, besides those in `config`.
+    pub(crate) settings: EffectiveSettings,
+    /// The orders of operators, and the reports of the workers for files and backups.
+    pub(crate) jobs: Jobs,
+    /// Connections without the right cluster key, for the log.
+    pub(crate) key_faults: KeyFaults,
     /// The work that is left for a later moment.
     pub(crate) agenda: Agenda,
     /// Whether this server is starting, serves clients, or must stop.
@@ -128,7 +140,10 @@ impl Core {
             conns: BTreeMap::new(),
             clients: IndexMap::default(),
             cluster: Cluster::new(&config, now),
-            limits: Limits::default(),
+            quotas: Quotas::default(),
+            settings: EffectiveSettings::default(),
+            jobs: Jobs::default(),
+            key_faults: KeyFaults::default(),
             agenda: Agenda::default(),
             lifecycle: Lifecycle::new(now),
             heartbeat_stats: HeartbeatStats::default(),
@@ -156,7 +171,7 @@ impl Core {
         log::debug!("connection {conn} from {} ended: {reason}", ended.addr);
         self.presence.attention.forget(conn);
         let drain = self.drain(step);
-        self.limits.work.leave(&ended, drain);
+        self.quotas.work.leave(&ended, drain);
         if let Some(address) = ended.dialled {
             self.cluster.dials.failed(&address, step.now);
         }

@@ -186,7 +186,7 @@ impl Core {
         if self.servers.len() < SERVERS_MAX {
             return true;
         }
-        self.limits.servers_refused += 1;
+        self.quotas.servers_refused += 1;
         let away = self.servers.iter().filter(|(_, info)| !info.is_live() && info.conn.is_none());
         let least = away.min_by_key(|(_, info)| info.incarnation.is_some());
         let Some((id, info)) = least else { return false };

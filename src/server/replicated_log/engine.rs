@@ -342,8 +342,8 @@ impl Engine for LogEngine {
         status.operation.settings = settings::describe(self, core);
         let mail = status.operation.settings.as_ref().and_then(|report| report.mail.as_ref());
         status.operation.mail_fails = mail.map(|mail| mail.fault.is_some());
-        status.operation.takes_guests = core.limits.guests_of_chat;
-        status.operation.is_registration_open = core.limits.is_registration_open;
+        status.operation.takes_guests = core.settings.guests_of_chat;
+        status.operation.is_registration_open = core.settings.is_registration_open;
         status.operation.sites = sites::describe(self);
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {

@@ -88,7 +88,7 @@ impl ServerNode {
         };
         self.engine.welcome(&self.core, session, &join, &mut welcome);
         let (chat_url, user) =
-            (self.core.limits.chat_url.as_deref(), by_address.as_ref().map(|_| user));
+            (self.core.settings.chat_url.as_deref(), by_address.as_ref().map(|_| user));
         let Accepts { accepts } = msg.content.parse().unwrap_or_default();
         let tells_changes =
             welcome.log_time.is_some() && accepts.iter().any(|name| name == Kind::Status.as_str());

@@ -16,7 +16,7 @@ use crate::server::core::connections::Role;
 use crate::server::core::limits::SHORT_BYTES;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
-use crate::server::core::{Handled, Request};
+use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::Reader;
 use crate::server::step::Step;
 use crate::trace::Standing;
@@ -207,17 +207,27 @@ impl ServerNode {
                 .and_then(|expires| u64::try_from(expires.as_millis()).ok()),
             not_ready: self.takes_no_clients(step),
             limits: self.limits(step),
-            operation: Operation {
-                chat_url: self.core.limits.chat_url.clone(),
-                oldest_version: Some(ServerInfo::oldest_version(self.core.servers.values()).into()),
-                ..self.core.limits.operation.clone()
-            },
+            operation: self.operation(),
             missing_files: 0,
             pushes: None,
         };
         self.engine.describe(&self.core, &mut status);
         hide_refusals(&mut status, step.wall_ms.saturating_sub(RefusedSignOn::SHOWN_MS));
         status
+    }
+
+    /// What surrounds this server. The engine adds its part later.
+    fn operation(&self) -> Operation {
+        let Core { settings, servers, cluster, jobs, .. } = &self.core;
+        let is_started_from_flags = settings.outside.is_some();
+        Operation {
+            version: is_started_from_flags.then(|| env!("CARGO_PKG_VERSION").into()),
+            oldest_version: Some(ServerInfo::oldest_version(servers.values()).into()),
+            chat_url: settings.chat_url.clone(),
+            has_proxy: settings.has_proxy,
+            original: cluster.original.clone(),
+            ..jobs.status()
+        }
     }
 
     /// The use of each limit, by name. Everything that others can fill up has a limit.

@@ -41,7 +41,7 @@ impl Server for ApiLink<'_> {
         self.shell.step_in_turn(self.conn, |node, _| Facts {
             node: node.core.server_id.to_string(),
             frame_bytes_max: self.shell.cm.frame_bytes_max(),
-            file_bytes_max: node.core.limits.files.bytes_max,
+            file_bytes_max: node.core.settings.file_bytes_max,
         })
     }
 

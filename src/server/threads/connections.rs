@@ -65,7 +65,7 @@ impl Shell {
                 self.step(|node, step| {
                     if error.kind() == ErrorKind::InvalidData {
                         // TLS failed. Probably the keys differ, which only an operator can mend.
-                        node.core.limits.key_faults.tell(&error, &address, step.now);
+                        node.core.key_faults.tell(&error, &address, step.now);
                     }
                     node.dial_failed(address, refused, step);
                 });
@@ -107,7 +107,7 @@ impl Shell {
     fn note_refuser(&self, conn: ConnId) {
         let known = self.step(|node, _| {
             let (id, _) = node.servers.iter().find(|(_, info)| info.conn == Some(conn))?;
-            Some((id.clone(), node.limits.refusers.contains(id)))
+            Some((id.clone(), node.settings.refusers.contains(id)))
         });
         if let Some((id, refuses)) = known
             && let Err(error) = self.refusers.note(&id, refuses)

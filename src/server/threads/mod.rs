@@ -71,6 +71,8 @@ mod certificate;
 mod connections;
 mod discovery;
 mod elections;
+#[cfg(feature = "replicated-log")]
+mod engine_access;
 mod first;
 #[cfg(feature = "replicated-log")]
 mod hasher;
@@ -148,7 +150,7 @@ pub(super) type Queue<T> = (Sender<T>, Receiver<T>);
 #[derive(Debug)]
 pub(super) struct Shell {
     /// Rank 2: taken before all other locks, except for a lock of `combiner`.
-    pub(super) node: Mutex<ServerNode>,
+    node: Mutex<ServerNode>,
     /// Decides which thread steps next, and which one settles.
     combiner: StepCombiner,
     /// Notified after each step, for threads that wait for a state of the node.
@@ -189,7 +191,7 @@ impl ServerNode {
         proxies: Vec<IpNet>,
         data: Option<&Path>,
     ) -> Result<RunningServer, StartError> {
-        self.core.limits.refusers = outside.refusers.read().map_err(|error| {
+        self.core.settings.refusers = outside.refusers.read().map_err(|error| {
             StartError::Other(format!("cannot read which servers refuse guests: {error}"))
         })?;
         self.core.warn_of_refusers();
@@ -347,7 +349,9 @@ impl RunningServer {
         spawn("deadlock-watch", watch_for_deadlocks)?;
         spawn("log-reader", Shell::read_log)?;
         #[cfg(feature = "replicated-log")]
-        super::workers::start(shell, data)?;
+        if shell.node.lock().log_engine().is_some() {
+            super::workers::start(shell, data)?;
+        }
         for (name, listener, is_for_irc) in
             [("tcp-accept", Some(listener), false), ("irc-accept", irc_listener, true)]
         {

@@ -5,7 +5,7 @@ use std::io::{self, Read as _};
 use std::time::Duration;
 
 use super::Shell;
-use crate::domain::content::operation::{Progress, Task};
+use crate::domain::content::operation::{Order, Progress, Task};
 use crate::network::health_check::connect;
 
 /// How often it looks for an order.
@@ -14,22 +14,16 @@ pub(super) const INTERVAL: Duration = Duration::from_millis(250);
 impl Shell {
     /// A tick of `reach`.
     pub(super) fn reach_machine(&self) {
-        let open =
-            self.node.lock().core.limits.files.orders.iter().find_map(|(order, progress)| {
-                let Task::Reach { address, greeting } = &order.task else { return None };
-                (*progress == Progress::Working)
-                    .then(|| (order.clone(), address.clone(), *greeting))
-            });
-        let Some((order, address, greeting)) = open else { return };
-        let progress = match hears(&address, greeting) {
+        let next = self.node.lock().core.jobs.next_order(|task| matches!(task, Task::Reach { .. }));
+        let Some(order @ Order { task: Task::Reach { address, greeting }, .. }) = &next else {
+            return;
+        };
+        let progress = match hears(address, *greeting) {
             Ok(true) => Progress::Done(String::new()),
             Ok(false) => Progress::Failed("another program or machine answers there".into()),
             Err(error) => Progress::Failed(error.to_string()),
         };
-        let mut node = self.node.lock();
-        if let Some(known) = node.core.limits.files.orders.iter_mut().find(|it| it.0 == order) {
-            known.1 = progress;
-        }
+        self.node.lock().core.jobs.finish(order, progress);
     }
 }
 

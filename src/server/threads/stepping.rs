@@ -116,7 +116,7 @@ impl StepCombiner {
 
 impl Shell {
     /// Locks the node, runs `body`, settles, and unlocks. Only then does the queued I/O: bytes, dials and log records.
-    pub(in crate::server) fn step<R>(&self, body: impl FnOnce(&mut ServerNode, &Step) -> R) -> R {
+    pub(super) fn step<R>(&self, body: impl FnOnce(&mut ServerNode, &Step) -> R) -> R {
         self.step_and(|| false, body)
     }
 

@@ -58,7 +58,9 @@ where
         getrandom::fill(&mut random)
             .inspect_err(|error| log::error!("{name} stops: {error}"))
             .ok()?;
-        let stepped = cache.patiently(|| shell.step(|node, step| job.step(node, random, step)));
+        let stepped = cache.patiently(|| {
+            shell.step_engine(|engine, core, step| job.step(engine, core, random, step))
+        });
         job.unreadable = stepped.err();
         let pause = stepped.unwrap_or(Some(TICK))?;
         for request in job.take_requests() {

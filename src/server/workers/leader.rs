@@ -19,7 +19,7 @@ use crate::server::chat_state::store::{Miss, Read};
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::Services;
-use crate::server::{ServerNode, Step};
+use crate::server::step::Step;
 
 /// The longest time between two steps of a job.
 pub(crate) const TICK: Duration = Duration::from_millis(250);
@@ -132,16 +132,16 @@ impl<W: Worker> Job<W> {
     /// Returns the pause before the next step, or `None` if the job has ended.
     pub(crate) fn step(
         &mut self,
-        node: &mut ServerNode,
+        engine: &mut LogEngine,
+        core: &Core,
         random: [u8; 16],
         step: &Step,
     ) -> Read<Option<Duration>> {
-        let Some((engine, core)) = node.parts::<LogEngine>().filter(|(engine, core)| {
-            mandate::<W>(engine, core)
-                .is_some_and(|(term, settings)| term == self.term && settings == self.settings)
-        }) else {
+        let is_current = mandate::<W>(engine, core)
+            .is_some_and(|(term, settings)| term == self.term && settings == self.settings);
+        if !is_current {
             return Ok(None);
-        };
+        }
         let (step, state) = (&engine.clocks.corrected(step), &engine.storage);
         let (now, now_ms) = (step.now, not_before(state.log_time_ms(), step.wall_ms));
         let (services, unreadable, job) = (&mut engine.services, self.unreadable, &mut self.output);

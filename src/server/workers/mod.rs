@@ -11,15 +11,12 @@
 //! | [`settings`] | each server | `settings` gives the chat's new settings to the other jobs |
 //!
 //! The leader's jobs are state machines without I/O: see `leader`. Their threads, in `carrier`, only carry requests and answers.
+//! No job locks the node itself: each one calls [`Shell::with_engine`] or [`Shell::step_engine`].
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use parking_lot::MutexGuard;
-
-use super::core::Core;
-use super::replicated_log::LogEngine;
 use super::threads::Shell;
 
 #[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
@@ -40,11 +37,8 @@ mod settings;
 #[cfg(feature = "oidc")]
 pub(crate) mod sign_on;
 
-/// Starts the jobs, if the design has a replicated log. `data` is the data folder.
+/// Starts the jobs. The design must have a replicated log. `data` is the data folder.
 pub(super) fn start(shell: &Arc<Shell>, data: Option<&Path>) -> io::Result<()> {
-    if shell.node.lock().log_engine().is_none() {
-        return Ok(());
-    }
     #[cfg(feature = "push")]
     push::start(shell)?;
     #[cfg(feature = "mail")]
@@ -56,15 +50,4 @@ pub(super) fn start(shell: &Arc<Shell>, data: Option<&Path>) -> io::Result<()> {
     #[cfg(feature = "web")]
     data.map_or(Ok(()), |data| files::start(shell, data))?;
     settings::start(shell)
-}
-
-impl Shell {
-    /// Runs `body` under the node's lock. A waiting thread gets the lock next, because a worker may ask again at once.
-    fn with_engine<R>(&self, body: impl FnOnce(&mut LogEngine, &mut Core) -> R) -> R {
-        let mut node = self.node.lock();
-        let (engine, core) = node.parts().expect("workers start only with a replicated log");
-        let result = body(engine, core);
-        MutexGuard::unlock_fair(node);
-        result
-    }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::Shell;
 use crate::domain::Index;
 use crate::domain::content::settings::{Values, is_of_provider, is_of_stores};
-use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::settings::{InUse, Trial, Tried, follow, may_be_outdated};
 use crate::server::settings::Outside;
 
@@ -24,10 +23,9 @@ struct Switcher {
 
 /// Starts the thread, if the server has flags.
 pub(super) fn start(shell: &Arc<Shell>) -> io::Result<()> {
-    let found = shell.step(|node, step| {
-        let (engine, core) = node.parts::<LogEngine>()?;
+    let found = shell.step_engine(|engine, core, step| {
         follow(engine, core, step);
-        Some((core.limits.outside.clone()?, engine.log.last()))
+        Some((core.settings.outside.clone()?, engine.log.last()))
     });
     let Some((outside, recovered)) = found else { return Ok(()) };
     let switcher = Switcher { shell: shell.clone(), outside, recovered };
@@ -76,14 +74,14 @@ impl Switcher {
                 it.has_begun = true;
                 it.clone()
             });
-            (settings.new_for_provider(), stores, core.limits.chat_url.clone(), trial)
+            (settings.new_for_provider(), stores, core.settings.chat_url.clone(), trial)
         });
         #[cfg(all(feature = "web", feature = "tls"))]
         url.inspect(|it| self.shell.web.certify(it));
         if let Some(values) = provider {
             let (provider, in_use) = noted(self.outside.provider(&values), values);
             self.shell.with_engine(|engine, core| {
-                core.limits.provider = provider;
+                core.settings.provider = provider;
                 (engine.services.sign_on.jobs, engine.services.sign_on.problem) = (None, None);
             });
             #[cfg(feature = "oidc")]
@@ -118,7 +116,7 @@ impl Switcher {
         {
             #[cfg(feature = "oidc")]
             {
-                let outbound = self.shell.with_engine(|_, core| core.limits.outbound.clone());
+                let outbound = self.shell.with_engine(|_, core| core.settings.outbound.clone());
                 let provider = super::sign_on::oidc::Provider::new(settings, &outbound);
                 provider.keep_up();
                 provider.problem().map_or(Ok(()), Err)?;

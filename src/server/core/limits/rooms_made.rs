@@ -42,25 +42,25 @@ impl Core {
     /// Whether `session` may make the room or begin the conversation in `msg`. Both use memory on all servers. `few` is a
     /// limit besides `rooms_per_user`.
     pub(crate) fn may_make(&mut self, session: &str, msg: &Message, few: usize) -> Handled {
-        if self.limits.rooms_made.makers.contains_key(&msg.room_id) {
+        if self.quotas.rooms_made.makers.contains_key(&msg.room_id) {
             // It waits for its host, or for its first message.
             return Ok(());
         }
         let most = self.config.limits.rooms_per_user;
         let makers: Vec<Writer> = self.writers(session).collect();
-        let made = makers.iter().filter_map(|maker| self.limits.rooms_made.counts.get(maker)).max();
+        let made = makers.iter().filter_map(|maker| self.quotas.rooms_made.counts.get(maker)).max();
         if made.is_some_and(|made| *made >= most) {
             return self.too_many_rooms(msg, "--rooms-per-user", most);
         }
         if made.is_some_and(|made| *made >= few) {
             return self.too_many_rooms(msg, "--rooms-max", few);
         }
-        self.limits.rooms_made.note(&msg.room_id, makers);
+        self.quotas.rooms_made.note(&msg.room_id, makers);
         Ok(())
     }
 
     fn too_many_rooms(&mut self, msg: &Message, setting: &'static str, rooms: usize) -> Handled {
-        self.limits.rooms_made.refused += 1;
+        self.quotas.rooms_made.refused += 1;
         Err(RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
             .into())
     }

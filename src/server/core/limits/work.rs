@@ -213,7 +213,7 @@ impl Core {
     pub(crate) fn may_go_on(&mut self, id: ConnId, message_id: &str, step: &Step) -> Handled {
         let drain = self.drain(step);
         let Some(conn) = self.conns.get_mut(&id) else { return Ok(()) };
-        if self.limits.work.hold_up(conn, drain) {
+        if self.quotas.work.hold_up(conn, drain) {
             return Err(not_ready(
                 message_id,
                 "this connection exceeds its share of the server's time",
@@ -226,7 +226,7 @@ impl Core {
     /// does not know yet. The first question of a connection never waits for other strangers.
     pub(crate) fn may_stranger_ask(&mut self, ip: IpAddr, is_first: bool, step: &Step) -> bool {
         let drain = self.drain(step);
-        let shared = self.limits.work.0.of(Payer::Strangers(remote_source(ip)));
+        let shared = self.quotas.work.0.of(Payer::Strangers(remote_source(ip)));
         let may_ask = is_first || !must_pause(shared, drain);
         if may_ask {
             add_work(shared, REQUEST_WORK, drain);
@@ -260,13 +260,13 @@ impl Core {
             Payer::Strangers(_) | Payer::Senders(_) | Payer::Former(_) => 1,
         };
         let (work, drain) = (work.saturating_mul(servers as u64), self.drain(step));
-        add_work(self.limits.work.0.of(payer), work, drain);
+        add_work(self.quotas.work.0.of(payer), work, drain);
     }
 
     /// Whether `user`, whose password is proven, may log in now. Charges for it, and for the notices to `told` sessions.
     pub(crate) fn may_pay_login(&mut self, user: &str, told: usize, step: &Step) -> bool {
         let (payer, drain) = (Payer::User(user.into()), self.drain(step));
-        let debt = self.limits.work.0.get(&payer).level(drain);
+        let debt = self.quotas.work.0.get(&payer).level(drain);
         // The user's other sessions pause at `AT_ONCE`. One that is sent a long history must not lock out the next one.
         let may_log_in = debt <= AT_ONCE + drain.during(PAUSE_MAX) / 2;
         if may_log_in {
@@ -329,13 +329,13 @@ impl Core {
     /// Whether the address of `conn` is over the limit for messages.
     pub(super) fn is_crowded(&self, conn: ConnId) -> bool {
         let address = self.conns.get(&conn).and_then(|conn| remote_source(conn.addr.ip()));
-        address.is_some_and(|address| self.limits.work.0.get(&Payer::Senders(address)).is_over)
+        address.is_some_and(|address| self.quotas.work.0.get(&Payer::Senders(address)).is_over)
     }
 
     /// Charges `address` for messages of its client `conn`, and the client too if the address is over the limit.
     fn charge_senders(&mut self, conn: ConnId, address: IpAddr, work: u64, step: &Step) {
         let drain = self.drain(step);
-        let shared = self.limits.work.0.of(Payer::Senders(address));
+        let shared = self.quotas.work.0.of(Payer::Senders(address));
         add_work(shared, work, drain);
         if must_pause(shared, drain)
             && let Some(conn) = self.conns.get_mut(&conn)
@@ -351,7 +351,7 @@ impl Core {
     pub(crate) fn may_be_told(&self, conn: ConnId, is_long: bool, step: &Step) -> bool {
         let drain = self.drain(step);
         let Some(conn) = self.conns.get(&conn) else { return true };
-        let shared = conn.payer().map(|payer| self.limits.work.0.get(&payer));
+        let shared = conn.payer().map(|payer| self.quotas.work.0.get(&payer));
         // A history stops below the debt at which paused requests go on. Otherwise they would wait until it has ended.
         let most = AT_ONCE.saturating_sub(2 * drain.during(PAUSE_LEAST));
         shared.is_none_or(|shared| shared.level(drain) <= most)

@@ -145,8 +145,8 @@ impl Core {
         // In steps, because STATUS shows it: its growth is the length of a message, also of a private one.
         let bytes = bytes - bytes % MEMORY_STEP;
         let most = self.config.limits.history_memory_max;
-        self.limits.written.other_servers = self.servers.len() as u64;
-        let before = std::mem::replace(&mut self.limits.written.memory, bytes);
+        self.quotas.written.other_servers = self.servers.len() as u64;
+        let before = std::mem::replace(&mut self.quotas.written.memory, bytes);
         if (before + 1..=bytes).contains(&(most / 4 * 3)) {
             log::warn!(
                 "the stored messages need {bytes} of {most} bytes of memory; {MEMORY_REMEDY}"
@@ -156,15 +156,15 @@ impl Core {
 
     /// Whether the server has the memory to store the message `message_id` of `session`.
     pub(super) fn may_store(&mut self, session: &str, message_id: &str) -> Handled {
-        let (memory, most) = (self.limits.written.memory, self.config.limits.history_memory_max);
+        let (memory, most) = (self.quotas.written.memory, self.config.limits.history_memory_max);
         if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
         }
         let reason = format!(
             "the stored messages need {memory} bytes of memory; the limit is {most}, and half of that for guests"
         );
-        self.limits.written.refused_for_memory += 1;
-        if self.limits.written.refused_for_memory.is_power_of_two() {
+        self.quotas.written.refused_for_memory += 1;
+        if self.quotas.written.refused_for_memory.is_power_of_two() {
             log::warn!("{reason}; {MEMORY_REMEDY}");
         }
         let reason = format!("{reason} (--history-memory-max)");
@@ -174,7 +174,7 @@ impl Core {
     /// Whether the user of `session` may write more.
     pub(crate) fn may_write(&mut self, session: &str, message_id: &str, step: &Step) -> Handled {
         let mut writers = self.writers(session);
-        let Some(writer) = writers.find(|writer| self.limits.written.is_over(writer, step.now))
+        let Some(writer) = writers.find(|writer| self.quotas.written.is_over(writer, step.now))
         else {
             // Nobody could see this writer, or remove it from a room.
             let reason = "this session can only read, because a limit was reached when it logged in; connect again";
@@ -182,7 +182,7 @@ impl Core {
                 || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
             return Ok(self.presence.get(session).map(drop).ok_or_else(unseen)?);
         };
-        let bytes = self.limits.written.allowance(&writer, &self.config.limits);
+        let bytes = self.quotas.written.allowance(&writer, &self.config.limits);
         let setting = if bytes < self.config.limits.bytes_per_day {
             "a part of what is left of --history-memory-max"
         } else {
@@ -194,8 +194,8 @@ impl Core {
             Writer::Address(address) => format!("the address {address}"),
         };
         let reason = format!("{writer} has reached the limit of {bytes} bytes a day ({setting})");
-        self.limits.written.refused += 1;
-        if self.limits.written.refused.is_power_of_two() {
+        self.quotas.written.refused += 1;
+        if self.quotas.written.refused.is_power_of_two() {
             log::warn!("{reason}");
         }
         Err(RequestError::LimitReached { message_id: message_id.into(), reason }.into())
@@ -211,23 +211,23 @@ impl Core {
     ) {
         let bytes = bytes as u64 + messages as u64 * MESSAGE_BYTES;
         for writer in self.writers(session) {
-            self.limits.written.note(writer, bytes, &self.config.limits, step.now);
+            self.quotas.written.note(writer, bytes, &self.config.limits, step.now);
         }
     }
 
     /// Whether `writer` may leave a record over `conn`, which has no session yet.
     pub(crate) fn may_log_in(&self, conn: ConnId, writer: Writer, step: &Step) -> bool {
-        let is_half_full = self.limits.written.memory >= self.config.limits.history_memory_max / 2;
+        let is_half_full = self.quotas.written.memory >= self.config.limits.history_memory_max / 2;
         if is_half_full && matches!(writer, Writer::Guest(_)) {
             return false;
         }
-        !self.writers_at(conn, writer).any(|writer| self.limits.written.is_over(&writer, step.now))
+        !self.writers_at(conn, writer).any(|writer| self.quotas.written.is_over(&writer, step.now))
     }
 
     /// Counts a login of `writer` over `conn`. It creates a record like a message.
     pub(crate) fn note_login(&mut self, conn: ConnId, writer: Writer, step: &Step) {
         for writer in self.writers_at(conn, writer) {
-            self.limits.written.note(writer, MESSAGE_BYTES, &self.config.limits, step.now);
+            self.quotas.written.note(writer, MESSAGE_BYTES, &self.config.limits, step.now);
         }
     }
 }

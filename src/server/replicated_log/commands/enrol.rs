@@ -69,7 +69,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
             }
             // A new site lacks the chat's values. With a flag that these override, it would delete what the chat keeps.
             let (mut settings, chosen) =
-                (core.limits.shared.clone(), &engine.services.settings.values);
+                (core.settings.shared.clone(), &engine.services.settings.values);
             settings.retain(|flag, _| !(DELETING.contains(&&**flag) && chosen.contains_key(flag)));
             Enrolment::Admitted { key: key.reveal(), settings }
         }

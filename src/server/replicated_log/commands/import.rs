@@ -188,7 +188,7 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
         migrated: can_migrate(engine),
         quotations: engine.takes_quotations(),
         facts: later.into_iter().take(PAGE_FACTS).collect(),
-        file_bytes_max: engine.services.files.free_bytes.map(|_| core.limits.files.bytes_max),
+        file_bytes_max: engine.services.files.free_bytes.map(|_| core.settings.file_bytes_max),
         access,
         upgraded: storage.now.has_rules(V0_4) || engine.log.member_before(UPGRADE_SINCE).is_none(),
         ..end

@@ -81,7 +81,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 /// What tells this chat from others in an authenticator: the team's name, and its address or else the start of the cluster's id.
 fn name_of_chat(storage: &ReplicatedStorage, core: &Core) -> String {
     let team = Some(storage.people.team_name()).filter(|it| !it.is_empty()).unwrap_or("Roundtable");
-    if let Some((_, place)) = core.limits.chat_url.as_deref().and_then(|it| it.split_once("://")) {
+    if let Some((_, place)) = core.settings.chat_url.as_deref().and_then(|it| it.split_once("://"))
+    {
         return format!("{team:.32} ({:.64})", place.trim_end_matches('/'));
     }
     let id = core.cluster.fixed_id().map(|it| it.to_string());
@@ -117,10 +118,10 @@ fn show(storage: &ReplicatedStorage, core: &Core, request: Request, name: &str) 
         "linked": account.linked.is_some(),
         "has_password": account.verifier.is_some(),
         "has_factor": account.factor.is_some(),
-        "needs_factor": account.needs_factor(core.limits.passwords),
+        "needs_factor": account.needs_factor(core.settings.passwords),
         "recovery_codes": account.factor.as_ref().map_or(0, |it| it.recovery.len()),
-        "passwords": core.limits.passwords,
-        "issuer": core.limits.provider.as_ref().map(|it| &it.issuer),
+        "passwords": core.settings.passwords,
+        "issuer": core.settings.provider.as_ref().map(|it| &it.issuer),
     });
     request.reply(core, &shown);
     Ok(())

@@ -49,7 +49,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 format!("a link has 1 to {USES_MAX} uses, within {INVITATION_DAYS_MAX} days");
             return Err(invalid(msg, &reason).into());
         }
-        TeamChange::Invite { .. } if core.limits.passwords == Passwords::No => {
+        TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
             return Err(invalid(msg, NO_PASSWORDS).into());
         }
         TeamChange::Emoji { name, file } => {
@@ -138,7 +138,7 @@ pub(crate) fn open_invitation(
         return Ok(None);
     }
     check_name(msg, "user name", user)?;
-    let reason = if core.limits.passwords == Passwords::No {
+    let reason = if core.settings.passwords == Passwords::No {
         NO_PASSWORDS
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
         "this name is taken; choose another one"

@@ -28,7 +28,7 @@ pub(super) fn has_logged_in(storage: &ReplicatedStorage, core: &Core, request: R
         && storage
             .people
             .own_login(request.session)
-            .is_none_or(|(_, account, token)| account.is_honoured(token, core.limits.passwords))
+            .is_none_or(|(_, account, token)| account.is_honoured(token, core.settings.passwords))
 }
 
 /// The proof of a client that gave a valid token instead of a password. Invitations need a new password as well.

@@ -338,7 +338,7 @@ impl LogEngine {
         match mem::take(&mut attempt.login) {
             Login::Hashed(Some(proof)) => {
                 let factor =
-                    factor::check(&self.storage, &self.log, core.limits.passwords, request)?;
+                    factor::check(&self.storage, &self.log, core.settings.passwords, request)?;
                 return Ok(Proof { factor, ..proof });
             }
             Login::Applied { outcome: Err(Denial::WrongCode), .. } => {
@@ -352,7 +352,7 @@ impl LogEngine {
                 // This server must know the accounts and tokens that were committed before.
                 self.must_be_current(&conn.to_string(), msg)?;
                 if let Some(proof) =
-                    proof_of_token(&self.storage, core.limits.passwords, request, join)?
+                    proof_of_token(&self.storage, core.settings.passwords, request, join)?
                 {
                     return Ok(proof);
                 }

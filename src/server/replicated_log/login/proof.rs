@@ -88,7 +88,7 @@ fn credential_of(
     };
     let lasts_ms = match account.source_of(token) {
         Some(Source::Owner) => return Credential::OwnToken,
-        Some(Source::Browser) => core.limits.provider.as_ref().map(|provider| provider.login_ms),
+        Some(Source::Browser) => core.settings.provider.as_ref().map(|provider| provider.login_ms),
         None if token.is_lasting() => Some(LASTS_MS),
         Some(Source::Jwt) | None => return Credential::Program,
     };

@@ -133,7 +133,7 @@ pub(crate) fn registers(
     password: &str,
 ) -> Result<bool, RequestError> {
     let Request { conn, msg, .. } = request;
-    let registers = core.limits.is_registration_open
+    let registers = core.settings.is_registration_open
         && !super::by_address::names_address(msg)
         && storage.account(&msg.sender_id).is_none()
         && !storage.is_erasing(&msg.sender_id)

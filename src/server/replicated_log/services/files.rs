@@ -74,7 +74,6 @@ impl LocalFiles {
 
     /// Refuses `msg` unless this server can store `upload`.
     pub(crate) fn check_upload(&self, core: &Core, msg: &Message, upload: &Upload) -> Handled {
-        let limits = &core.limits.files;
         let Some(free_bytes) = self.free_bytes else {
             return Err(core.unsupported(msg, "files on this server").into());
         };
@@ -86,10 +85,10 @@ impl LocalFiles {
             )
             .into());
         }
-        if upload.size > limits.bytes_max {
+        if upload.size > core.settings.file_bytes_max {
             let reason = format!(
                 "the file has {size}, and the limit is {} (--file-bytes-max)",
-                size_text(limits.bytes_max)
+                size_text(core.settings.file_bytes_max)
             );
             return Err(RequestError::LimitReached { message_id, reason }.into());
         }
@@ -108,7 +107,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     check_id(request.msg)?;
     let upload: Upload = parse(request.msg)?;
     engine.services.files.check_upload(core, request.msg, &upload)?;
-    let entry = request.entry(&Reservation { upload, quota: core.limits.files.quota });
+    let entry = request.entry(&Reservation { upload, quota: core.settings.file_quota });
     engine.submit_note(core, request, entry, 0)?;
     // Each server adds up the files of the account.
     core.charge(request.conn, REWRITE_WORK, request.step);

@@ -86,8 +86,8 @@ pub(crate) struct SignOns {
 impl SignOns {
     pub(crate) fn status(&self, core: &Core) -> Option<SignOnStatus> {
         let status = SignOnStatus {
-            passwords: core.limits.passwords,
-            issuer: core.limits.provider.as_ref().map(|it| it.issuer.clone()),
+            passwords: core.settings.passwords,
+            issuer: core.settings.provider.as_ref().map(|it| it.issuer.clone()),
             problem: self.problem.clone(),
             refusals: self.refusals.0.clone(),
         };

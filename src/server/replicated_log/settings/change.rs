@@ -159,7 +159,7 @@ fn tidy(core: &Core, name: &str, typed: &str) -> Result<Text, String> {
     }
     let mut rules = Rules::default();
     let text =
-        rules.set(name, typed).and_then(|()| match (rules.text(name), &core.limits.outside) {
+        rules.set(name, typed).and_then(|()| match (rules.text(name), &core.settings.outside) {
             (None, Some(outside)) => outside.tidy(name, typed),
             (text, _) => Ok(text.unwrap_or_default()),
         });

@@ -97,7 +97,7 @@ pub(crate) fn follow(engine: &mut LogEngine, core: &mut Core, step: &Step) {
         return;
     }
     let rules = settings.own.get_or_insert_with(|| Rules::of(core)).clone().with(&values);
-    core.limits.guests_of_chat = values.contains_key("guests").then_some(rules.takes_guests);
+    core.settings.guests_of_chat = values.contains_key("guests").then_some(rules.takes_guests);
     rules.install(core);
     for [name, own, default] in settings.rows(core) {
         let new = values.get(&name).filter(|it| settings.values.get(&name) != Some(it));
@@ -111,7 +111,8 @@ pub(crate) fn follow(engine: &mut LogEngine, core: &mut Core, step: &Step) {
     }
     let outdated = core.conns_of(core.clients.keys().filter(|session| {
         let login = engine.storage.people.own_login(session);
-        login.is_some_and(|(_, account, token)| !account.is_honoured(token, core.limits.passwords))
+        login
+            .is_some_and(|(_, account, token)| !account.is_honoured(token, core.settings.passwords))
     }));
     refuse_all(core, outdated, "the rules for logins have changed; connect again", step);
 }
@@ -200,7 +201,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
         moved_retentions: engine.storage.settings.retentions.len() as u64,
         version: settings.version,
         rows,
-        is_switching: core.limits.outside.is_some()
+        is_switching: core.settings.outside.is_some()
             && (settings.new_for_provider().is_some() || settings.new_for_stores().is_some()),
         faults: settings
             .provider
@@ -218,7 +219,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
 
 /// The [`report`] for a status, without the defaults.
 pub(super) fn describe(engine: &LogEngine, core: &Core) -> Option<Report> {
-    let mut report = core.limits.outside.is_some().then(|| report(engine, core))?;
+    let mut report = core.settings.outside.is_some().then(|| report(engine, core))?;
     report.rows.retain(|it| it.source != Source::Default || it.waits.is_some());
     Some(report)
 }
@@ -261,7 +262,7 @@ impl InForce {
     fn rows(&self, core: &Core) -> Vec<[String; 3]> {
         let rules = self.own(core).texts().into_iter().zip(Rules::default().texts());
         let rules = rules.map(|((name, own), (_, default))| [name.into(), own, default]);
-        rules.chain(core.limits.outside.iter().flat_map(|it| it.rows()).cloned()).collect()
+        rules.chain(core.settings.outside.iter().flat_map(|it| it.rows()).cloned()).collect()
     }
 
     /// All values on this server, if the chat had these `values`.

@@ -57,30 +57,30 @@ fn at_least<T: TryFrom<u64>>(least: u64, number: u64) -> Result<T, String> {
 
 impl Rules {
     /// Those that `core` follows now. Only its rule for guests is always that of the machine, which other servers are told.
-    pub(super) fn of(Core { config, limits, .. }: &Core) -> Self {
+    pub(super) fn of(Core { config, settings, .. }: &Core) -> Self {
         Self {
             takes_guests: config.admission == Admission::Everyone,
-            is_registration_open: limits.is_registration_open,
-            passwords: limits.passwords,
+            is_registration_open: settings.is_registration_open,
+            passwords: settings.passwords,
             retain: config.retain,
             retain_rooms: config.retain_rooms.clone(),
             erase_within: config.erase_within,
             limits: config.limits,
-            file_bytes_max: limits.files.bytes_max,
-            file_quota: limits.files.quota,
-            chat_url: limits.chat_url.clone(),
-            push_contact: limits.push_contact.clone(),
+            file_bytes_max: settings.file_bytes_max,
+            file_quota: settings.file_quota,
+            chat_url: settings.chat_url.clone(),
+            push_contact: settings.push_contact.clone(),
             mail: MailRules::default(),
         }
     }
 
-    pub(super) fn install(self, Core { config, limits, .. }: &mut Core) {
+    pub(super) fn install(self, Core { config, settings, .. }: &mut Core) {
         (config.retain, config.retain_rooms) = (self.retain, self.retain_rooms);
         (config.erase_within, config.limits) = (self.erase_within, self.limits);
-        (limits.is_registration_open, limits.passwords) =
+        (settings.is_registration_open, settings.passwords) =
             (self.is_registration_open, self.passwords);
-        (limits.files.bytes_max, limits.files.quota) = (self.file_bytes_max, self.file_quota);
-        (limits.chat_url, limits.push_contact) = (self.chat_url, self.push_contact);
+        (settings.file_bytes_max, settings.file_quota) = (self.file_bytes_max, self.file_quota);
+        (settings.chat_url, settings.push_contact) = (self.chat_url, self.push_contact);
     }
 
     /// With `values`, except those that this version [ignores](Self::ignored).

@@ -279,7 +279,7 @@ pub(super) fn own_site(engine: &LogEngine, core: &Core) -> Site {
         .collect();
     let scheme = if core.config.key.is_some() { "https" } else { "http" };
     site.url = core
-        .limits
+        .settings
         .chat_url
         .clone()
         .or_else(|| Some(format!("{scheme}://{}/", own.first()?)))

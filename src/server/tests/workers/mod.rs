@@ -114,14 +114,15 @@ impl<W: Worker, S: Service<W>> Play<W, S> {
             self.count += 1;
             let (now, random) = (self.cluster.now(), self.count.to_le_bytes());
             let pause = self.cluster.step(&leader, |node, step| {
+                let (engine, core) = node.parts()?;
                 if self.job.is_none() {
                     self.late.clear();
-                    self.job = node.parts().and_then(|(engine, core)| Job::begin(engine, core));
+                    self.job = Job::begin(engine, core);
                 }
                 let job = self.job.as_mut()?;
                 let arrived = self.late.extract_if(.., |(at, ..)| now >= *at);
                 job.answers.extend(arrived.map(|(_, request, answer)| (request, Some(answer))));
-                job.step(node, random, step).unwrap()
+                job.step(engine, core, random, step).unwrap()
             });
             self.cluster.run();
             let Some(pause) = pause else { return self.job = None };

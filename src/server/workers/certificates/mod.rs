@@ -67,7 +67,7 @@ impl Worker for Orderer {
     fn settings(engine: &LogEngine, core: &Core) -> Option<AcmeSettings> {
         let (plan, owner) = engine.storage.certificates.plan()?;
         let key = core.config.key.clone().filter(|_| cluster_of(engine, core) == Some(owner))?;
-        Some(AcmeSettings { plan: plan.clone(), key, outbound: core.limits.outbound.clone() })
+        Some(AcmeSettings { plan: plan.clone(), key, outbound: core.settings.outbound.clone() })
     }
 
     fn new(settings: AcmeSettings) -> Self {

@@ -147,7 +147,7 @@ impl Schedule<'_> {
         let (since_ms, every_ms, has_loss) =
             (self.since_ms, self.every_ms(), self.loss().is_some());
         let status = BackupStatus { last_ms, since_ms, every_ms, fault, has_loss };
-        self.server.shell.node.lock().core.limits.operation.backup = Some(status);
+        self.server.shell.update_reports(|reports| reports.backup = Some(status));
     }
 
     /// Does what is due. An operator may have ordered a generation at `ordered_ms`.

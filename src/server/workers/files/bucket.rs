@@ -54,12 +54,11 @@ impl FileService<'_> {
     }
 
     fn tell_bucket(&self, rounds: &Rounds) {
-        self.shell.node.lock().core.limits.operation.bucket = Some(rounds.status.clone());
+        self.shell.update_reports(|reports| reports.bucket = Some(rounds.status.clone()));
     }
 
     pub(super) fn tell_owner(&self, cache: &Cache) {
-        let mut node = self.shell.node.lock();
-        node.core.limits.operation.bucket_owner = cache.ownership();
+        self.shell.update_reports(|reports| reports.bucket_owner = cache.ownership());
     }
 
     /// Returns how long to rest.

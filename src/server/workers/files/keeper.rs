@@ -59,7 +59,7 @@ impl FileService<'_> {
             [self.folder.space(), self.folder.in_bucket().space()].into_iter().flatten().min();
         let disk =
             space.map(|[free, size]| DiskStatus { free_mib: free >> 20, size_mib: size >> 20 });
-        self.shell.node.lock().core.limits.operation.disk = disk;
+        self.shell.update_reports(|reports| reports.disk = disk);
     }
 
     /// Fetches the uploads that other servers have synced, the smallest first, and reports them.
@@ -93,7 +93,7 @@ impl FileService<'_> {
         let (mut present, (wanted, unknown)) = (self.folder.list()?, self.wanted());
         let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL).min(period);
         let is_unwanted = |id: &&FileId| id.0 <= applied && !unknown.contains(&id.0);
-        let bytes_max = self.look(|_, core| core.limits.files.bytes_max);
+        let bytes_max = self.look(|_, core| core.settings.file_bytes_max);
         let is_full = self.folder.free_bytes() < bytes_max;
         let has_no_space = |error: io::Error| match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Ok(true),

@@ -21,9 +21,9 @@ use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
 use crate::server::chat_state::Overview;
 use crate::server::core::Core;
+use crate::server::core::jobs::Reports;
 use crate::server::replicated_log::services::files;
 use crate::server::replicated_log::{LogEngine, sites};
-use crate::server::server_node::ServerNode;
 use crate::storage::uploads::{FileId, Uploads};
 use crate::threads::Threads;
 
@@ -74,6 +74,11 @@ impl Shell {
     /// Tells the engine about the folder, under the node's lock.
     fn tell_files(&self, tell: impl FnOnce(&mut files::LocalFiles)) {
         self.with_engine(|engine, _| tell(&mut engine.services.files));
+    }
+
+    /// Changes what STATUS says about the disk, the bucket and the backups.
+    fn update_reports(&self, update: impl FnOnce(&mut Reports)) {
+        self.with_engine(|_, core| update(&mut core.jobs.reports));
     }
 }
 
@@ -255,8 +260,7 @@ impl FileService<'_> {
             return;
         }
         let in_bucket = self.cache.is_some_and(|it| it.is_own() && it.is_stored(id));
-        self.shell.step(|node: &mut ServerNode, step| {
-            let Some((engine, core)) = node.parts::<LogEngine>() else { return };
+        self.shell.step_engine(|engine, core, step| {
             let (media, node) = (media_of(&first).map(String::from), core.server_id.clone());
             files::report_synced(
                 engine,

@@ -46,19 +46,11 @@ impl FileService<'_> {
     }
 
     pub(super) fn next_order(&self, is_mine: fn(&Task) -> bool) -> Option<Order> {
-        self.look(|_, core| {
-            let mut orders = core.limits.files.orders.iter();
-            orders
-                .find(|it| it.1 == Progress::Working && is_mine(&it.0.task))
-                .map(|it| it.0.clone())
-        })
+        self.look(|_, core| core.jobs.next_order(is_mine))
     }
 
     pub(super) fn answer(&self, order: &Order, progress: Progress) {
-        let mut node = self.shell.node.lock();
-        if let Some(known) = node.core.limits.files.orders.iter_mut().find(|it| it.0 == *order) {
-            known.1 = progress;
-        }
+        self.shell.with_engine(|_, core| core.jobs.finish(order, progress));
     }
 
     /// The id of this cluster. With `--recover` the server has that of the former one for a moment.
@@ -77,8 +69,9 @@ impl FileService<'_> {
         let chats = backups.chats()?;
         let (mut others, replaced) = (chats.candidates(&backups), chats.replaced_by(own));
         others.retain(|id| *id != own && !replaced.contains(id));
-        let operation = &mut self.shell.node.lock().core.limits.operation;
-        (operation.other_chats, operation.replaced_by) = (others, chats.successor(own));
+        self.shell.update_reports(|reports| {
+            (reports.other_chats, reports.replaced_by) = (others, chats.successor(own));
+        });
         Ok(())
     }
 

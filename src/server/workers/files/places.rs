@@ -12,8 +12,9 @@ use std::time::Duration;
 use crossbeam_channel::bounded;
 
 use super::{Cache, Checks, FileService, Shell, backups};
-use crate::domain::content::operation::{NO_PLACE, Operation, Progress};
+use crate::domain::content::operation::{NO_PLACE, Progress};
 use crate::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};
+use crate::server::core::jobs::Reports;
 use crate::server::settings::Retain;
 use crate::storage::uploads::{FileId, Uploads, id_of};
 use crate::threads::Threads;
@@ -64,7 +65,7 @@ pub(in super::super) fn switch(shell: &Arc<Shell>, stores: Stores) -> io::Result
     let Some(old) = shell.kept() else { return Ok(()) };
     let folder = old.folder.clone();
     // With `--recover`, the folder of the bucket's owner becomes that of another cluster.
-    let recovers = !old.is_set && shell.node.lock().core.config.recover.is_some();
+    let recovers = !old.is_set && shell.with_engine(|_, core| core.config.recover.is_some());
     let was_in_use = || !folder.in_bucket().list().is_ok_and(|it| it.is_empty());
     let is_new = !folder.is_cache() || recovers && was_in_use() || old.is_set;
     let noted = match stores.files {
@@ -86,17 +87,14 @@ pub(in super::super) fn switch(shell: &Arc<Shell>, stores: Stores) -> io::Result
         has_threads: old.has_threads || has_places,
     }));
     old.retire();
-    {
-        let files = &mut shell.node.lock().core.limits.files;
-        let waiting = files
-            .orders
-            .iter_mut()
-            .filter(|it| it.1 == Progress::Working && backups::is_backup(&it.0.task));
-        for (_, progress) in waiting.filter(|_| stores.backups.is_none()) {
-            *progress = Progress::Skipped(NO_PLACE.into());
+    shell.with_engine(|_, core| {
+        while stores.backups.is_none()
+            && let Some(order) = core.jobs.next_order(backups::is_backup)
+        {
+            core.jobs.finish(&order, Progress::Skipped(NO_PLACE.into()));
         }
-        files.stores = stores;
-    }
+        core.settings.stores = stores;
+    });
     if has_places && !old.has_threads {
         let tend =
             |files: FileService, _: &Kept| files.cache.into_iter().for_each(|it| files.tend(it));
@@ -118,7 +116,7 @@ fn spawn(
     shell: &Arc<Shell>,
     name: &str,
     body: impl Fn(FileService, &Kept) + Send + 'static,
-    forget: fn(&mut Operation),
+    forget: fn(&mut Reports),
 ) -> io::Result<()> {
     let own = shell.clone();
     shell.threads.spawn(name, move || {
@@ -127,7 +125,7 @@ fn spawn(
                 body(kept.service(&own), &kept);
             }
             own.threads.next(kept.in_use.stopped());
-            forget(&mut own.node.lock().core.limits.operation);
+            own.update_reports(forget);
         }
     })
 }

@@ -277,10 +277,10 @@ impl ServerNode {
         let (engine, core) = self.parts::<LogEngine>()?;
         let mut job = Job::<Mailer>::begin(engine, core)?;
         job.worker.settings.after = Duration::ZERO;
-        while job.step(self, salt, step).ok()??.is_zero() {}
+        while job.step(engine, core, salt, step).ok()??.is_zero() {}
         let Request::Send(attempt) = job.take_requests().pop()? else { return None };
         let sent = (attempt.mail.to.as_str().into(), attempt.mail.body.clone());
         job.answers.push((Request::Send(attempt), Some(Ok(()))));
-        job.step(self, salt, step).ok().and(Some(sent))
+        job.step(engine, core, salt, step).ok().and(Some(sent))
     }
 }

@@ -73,7 +73,8 @@ impl Worker for Pusher {
     type Answer = Outcome;
 
     fn settings(engine: &LogEngine, core: &Core) -> Option<PushSettings> {
-        let (contact, outbound) = (core.limits.push_contact.clone(), core.limits.outbound.clone());
+        let (contact, outbound) =
+            (core.settings.push_contact.clone(), core.settings.outbound.clone());
         Some(PushSettings { secret: engine.storage.pushes.key.as_ref()?.secret, contact, outbound })
     }
 

@@ -92,11 +92,7 @@ impl Search {
         let (shell, mut reader) = (&self.shell, None);
         while shell.threads.next(&self.wake.1).is_some() {
             while !shell.threads.is_stopped() {
-                let job = shell
-                    .node
-                    .lock()
-                    .parts::<LogEngine>()
-                    .and_then(|it| it.0.services.search.next_job());
+                let job = shell.with_engine(|engine, _| engine.services.search.next_job());
                 // In this order, so that the reader is not older than what is known about it.
                 let complete = *self.complete.lock();
                 reader = self.readers.1.try_iter().last().unwrap_or(reader);
@@ -107,10 +103,8 @@ impl Search {
                 let page = reader.as_mut().and_then(|it| self.search(it, &job, complete, begin));
                 let page = page.unwrap_or(SearchPage { incomplete: true, ..SearchPage::default() });
                 let work = begin.elapsed().as_micros() as u64;
-                shell.step(|node, step| {
-                    let (engine, core) = node.parts::<LogEngine>()?;
+                shell.step_engine(|engine, core, step| {
                     engine.services.search.searched(core, &job, (page, work), step);
-                    Some(())
                 });
             }
         }

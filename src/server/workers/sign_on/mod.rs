@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::Shell;
 use crate::domain::provider::Verdict;
 use crate::server::core::Core;
-use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::sign_on::{Job, SignOns};
 use crate::server::step::Step;
 use oidc::Provider;
@@ -20,9 +19,9 @@ const TICK: Duration = Duration::from_secs(5);
 
 /// Starts the threads, if the server has a provider. They end when the engine drops its queue of jobs.
 pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
-    let settings = shell.node.lock().core.limits.provider.clone();
+    let (settings, outbound) = shell
+        .with_engine(|_, core| (core.settings.provider.clone(), core.settings.outbound.clone()));
     let Some(settings) = settings else { return Ok(()) };
-    let outbound = shell.node.lock().core.limits.outbound.clone();
     let provider = Arc::new(Provider::new(settings, &outbound));
     let (sender, jobs) = crossbeam_channel::unbounded();
     shell.with_sign_ons(|sign_ons, _, _| sign_ons.jobs = Some(sender));
@@ -47,11 +46,7 @@ pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
 
 impl Shell {
     fn with_sign_ons(&self, body: impl FnOnce(&mut SignOns, &mut Core, &Step)) {
-        self.step(|node, step| {
-            if let Some((engine, core)) = node.parts::<LogEngine>() {
-                body(&mut engine.services.sign_on, core, step);
-            }
-        });
+        self.step_engine(|engine, core, step| body(&mut engine.services.sign_on, core, step));
     }
 
     fn start_verifier(self: &Arc<Self>, provider: Arc<Provider>, (number, asked): Job) {

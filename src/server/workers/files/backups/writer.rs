@@ -44,10 +44,9 @@ impl FileService<'_> {
     pub(super) fn catches_up(&self) -> bool {
         let (question, deadline) = (Message::of(Kind::Status, ""), Instant::now() + APPLY_WAIT);
         while Instant::now() < deadline && self.in_use.wait(LOOK_EVERY) {
-            let is_current = self.shell.step(|node, _| {
-                node.parts::<LogEngine>()
-                    .is_some_and(|it| it.0.must_be_current("backup", &question).is_ok())
-            });
+            let is_current = self
+                .shell
+                .step_engine(|engine, _, _| engine.must_be_current("backup", &question).is_ok());
             if is_current {
                 return true;
             }

@@ -15,17 +15,17 @@ impl Core {
     /// Whether users without an account may chat.
     pub fn takes_guests(&self) -> bool {
         let by_flags =
-            self.config.admission == Admission::Everyone && self.limits.refusers.is_empty();
-        self.limits.guests_of_chat.unwrap_or(by_flags)
+            self.config.admission == Admission::Everyone && self.settings.refusers.is_empty();
+        self.settings.guests_of_chat.unwrap_or(by_flags)
     }
 
     /// Notes whether the sender of `hello` refuses guests. If it is the first to do so, the guests here must leave.
     pub(crate) fn note_admission(&mut self, hello: &Hello, step: &Step) {
         let took_guests = self.takes_guests();
         if !hello.refuses_guests {
-            self.limits.refusers.remove(&hello.id);
-        } else if self.limits.refusers.len() < SERVERS_MAX {
-            self.limits.refusers.insert(hello.id.clone());
+            self.settings.refusers.remove(&hello.id);
+        } else if self.settings.refusers.len() < SERVERS_MAX {
+            self.settings.refusers.insert(hello.id.clone());
         }
         if took_guests && !self.takes_guests() {
             self.warn_of_refusers();
@@ -36,7 +36,7 @@ impl Core {
     /// Logs why this server refuses guests, if its own setting allows them.
     pub(crate) fn warn_of_refusers(&self) {
         if self.config.admission == Admission::Everyone
-            && let Some(id) = self.limits.refusers.first()
+            && let Some(id) = self.settings.refusers.first()
         {
             log::warn!(
                 "this server refuses guests because {id} does; give all servers the same --guests. If {id} is gone for \
