@@ -42,6 +42,7 @@ mod public;
 mod scope;
 mod session;
 mod verifier;
+mod x509;
 
 use authority::Certificate;
 pub use authority::{Authority, Fingerprint};

@@ -1,7 +1,6 @@
 //! Looks at the certificate that a server shows to a browser.
 
 use std::io;
-use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -10,10 +9,10 @@ use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_na
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme,
+    ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
 };
 
+use super::x509::Fields;
 use super::{provider, public_roots};
 use crate::domain::sight::Sight;
 use crate::network::health_check::connect;
@@ -27,15 +26,20 @@ pub(crate) fn inspect(address: &str, name: &str) -> io::Result<Sight> {
 pub(crate) fn sight_of(chain: &[CertificateDer], name: &str) -> Result<Sight, Error> {
     static ROOTS: LazyLock<Option<RootCertStore>> = LazyLock::new(|| public_roots().ok());
     let (first, issuers) = (&chain[0], &chain[1..]);
-    let valid = validity(first)?;
-    let parsed = webpki::EndEntityCert::try_from(first).or(Err(CertificateError::BadEncoding))?;
+    let (parsed, fields) = (ParsedCertificate::try_from(first)?, Fields::of(first)?);
+    let valid = fields.valid.clone();
     // Its own time is judged apart.
     let seconds = UnixTime::now().as_secs().max(valid.start / 1000).min(valid.end / 1000);
-    let issuer = common_name(parsed.issuer()).unwrap_or_else(|| "an unnamed issuer".into());
+    let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+    let algorithms = provider().signature_verification_algorithms.all;
+    let leads_to = |roots| {
+        verify_server_cert_signed_by_trust_anchor(&parsed, roots, issuers, time, algorithms).is_ok()
+    };
+    let issuer = fields.issuer_name().unwrap_or_else(|| "an unnamed issuer".into());
     Ok(Sight {
         has_name: has_name(first, name),
-        names: parsed.valid_dns_names().map(String::from).collect(),
-        is_trusted: ROOTS.as_ref().is_some_and(|it| verify(first, issuers, it, seconds).is_ok()),
+        names: fields.dns_names(),
+        is_trusted: ROOTS.as_ref().is_some_and(leads_to),
         is_of_cluster: issuer == super::authority::NAME,
         issuer,
         valid,
@@ -68,38 +72,6 @@ pub(super) fn chain_at(
 pub(super) fn has_name(certificate: &CertificateDer, name: &str) -> bool {
     let both = ParsedCertificate::try_from(certificate).ok().zip(ServerName::try_from(name).ok());
     both.is_some_and(|(parsed, name)| verify_server_name(&parsed, &name).is_ok())
-}
-
-/// When `certificate` is valid, in milliseconds since 1970. `rustls` gives these times only in errors, so this causes them.
-pub(super) fn validity(certificate: &CertificateDer) -> Result<Range<u64>, Error> {
-    use CertificateError::{BadEncoding, ExpiredContext, NotValidYetContext};
-    let bound = |seconds| match verify(certificate, &[], &RootCertStore::empty(), seconds) {
-        Err(Error::InvalidCertificate(
-            ExpiredContext { not_after: time, .. } | NotValidYetContext { not_before: time, .. },
-        )) => Ok(time.as_secs() * 1000),
-        other => other.and(Err(BadEncoding.into())),
-    };
-    Ok(bound(0).unwrap_or(0)..bound(u64::MAX)?)
-}
-
-fn verify(
-    certificate: &CertificateDer,
-    issuers: &[CertificateDer],
-    roots: &RootCertStore,
-    seconds: u64,
-) -> Result<(), Error> {
-    let parsed = ParsedCertificate::try_from(certificate)?;
-    let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
-    let algorithms = provider().signature_verification_algorithms.all;
-    verify_server_cert_signed_by_trust_anchor(&parsed, roots, issuers, time, algorithms)
-}
-
-/// The common name in a distinguished `name` (DER), for people: after its object identifier come a tag, a length of one byte, and the text.
-fn common_name(name: &[u8]) -> Option<String> {
-    const IDENTIFIER: [u8; 5] = [6, 3, 0x55, 4, 3];
-    let start = name.windows(IDENTIFIER.len()).position(|it| it == IDENTIFIER)?;
-    let [_, length @ ..128, text @ ..] = &name[start + IDENTIFIER.len()..] else { return None };
-    Some(String::from_utf8_lossy(text.get(..usize::from(*length))?).into())
 }
 
 /// Accepts every server, so that a wrong certificate can be described.

@@ -15,14 +15,18 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{ClientHello, NoClientAuth};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use sha2::{Digest as _, Sha256};
+use x509_cert::der::asn1::{ObjectIdentifier, OctetString};
 
 pub(crate) use super::authority::DerivedKey;
-use super::inspection::{chain_at, has_name, validity};
+use super::inspection::{chain_at, has_name};
+use super::x509::Fields;
 use super::{accepting, provider};
 use crate::domain::Key;
 
 /// The protocol that a certificate authority names when it validates.
 const OF_VALIDATION: &[u8] = b"acme-tls/1";
+/// The extension that has the hash of a key authorization.
+const ACME_IDENTIFIER: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.1.31");
 
 /// The configurations by name, and by whether they are for a validation. A leaf lock.
 #[derive(Debug, Default)]
@@ -100,9 +104,14 @@ fn for_validation(name: &str, answer: &str) -> io::Result<ServerConfig> {
 
 /// Whether the server at `address` gives the key authorization `answer` for `name`.
 pub(crate) fn answers_challenge(address: &str, name: &str, answer: &str) -> io::Result<bool> {
-    let digest = Sha256::digest(answer);
-    chain_at(address, name, OF_VALIDATION)
-        .map(|chain| chain[0].windows(digest.len()).any(|it| *it == digest[..]))
+    chain_at(address, name, OF_VALIDATION).map(|chain| has_answer(&chain[0], answer))
+}
+
+fn has_answer(certificate: &CertificateDer, answer: &str) -> bool {
+    let shown = Fields::of(certificate)
+        .ok()
+        .and_then(|fields| fields.extension::<OctetString>(ACME_IDENTIFIER));
+    shown.is_some_and(|digest| *digest.as_bytes() == Sha256::digest(answer)[..])
 }
 
 /// The request (PKCS #10) for a certificate for `name`.
@@ -119,21 +128,13 @@ pub(crate) fn check_issued(key: &Key, name: &str, issued: (&str, &str)) -> io::R
     if !has_name(&chain[0], name) {
         return Err(io::Error::other("it is for another name"));
     }
-    validity(&chain[0]).map_err(io::Error::other)
+    Ok(Fields::of(&chain[0]).map_err(io::Error::other)?.valid)
 }
 
 /// The id of `certificate` in RFC 9773: the key identifier of its issuer, and its serial number.
 pub(crate) fn renewal_id(certificate: &CertificateDer) -> Option<String> {
-    // After this object identifier come an octet string, a sequence and the key identifier, each with a length of one byte.
-    const AUTHORITY_KEY: [u8; 5] = [6, 3, 0x55, 0x1d, 0x23];
-    let start =
-        certificate.windows(AUTHORITY_KEY.len()).position(|bytes| bytes == AUTHORITY_KEY)?;
-    let [4, _, 0x30, _, 0x80, length, rest @ ..] = &certificate[start + AUTHORITY_KEY.len()..]
-    else {
-        return None;
-    };
-    let parsed = webpki::EndEntityCert::try_from(certificate).ok()?;
-    let parts = [rest.get(..usize::from(*length))?, parsed.serial()];
+    let fields = Fields::of(certificate).ok()?;
+    let parts = [&fields.issuer_key_id()?[..], fields.serial];
     Some(parts.map(|part| data_encoding::BASE64URL_NOPAD.encode(part)).join("."))
 }
 
@@ -150,6 +151,40 @@ mod tests {
         params.serial_number = Some(rcgen::SerialNumber::from_slice(&[0x87, 0x65, 0x43, 0x21]));
         let certificate = params.self_signed(&pair_of(&Key::new([1; 32]), "").unwrap()).unwrap();
         assert_eq!(renewal_id(certificate.der()).unwrap(), "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
+    }
+
+    /// A self-signed certificate with these `extensions`. The encoded serial number precedes them.
+    fn issue(serial: &[u8], extensions: Vec<CustomExtension>) -> CertificateDer<'static> {
+        let mut params = CertificateParams::new(["a.test".into()]).unwrap();
+        params.serial_number = Some(rcgen::SerialNumber::from_slice(serial));
+        params.custom_extensions = extensions;
+        params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().der().clone()
+    }
+
+    #[test]
+    fn the_id_for_renewal_information_comes_only_from_the_authority_key_identifier() {
+        let authority =
+            |value: &[u8]| CustomExtension::from_oid_content(&[2, 5, 29, 35], value.into());
+        let key_id = [0x30, 5, 0x80, 3, 1, 2, 3];
+        // This serial number looks like the extension, with the key identifier 9.
+        let imitation = [6, 3, 0x55, 0x1d, 0x23, 4, 5, 0x30, 3, 0x80, 1, 9];
+        let id = renewal_id(&issue(&imitation, vec![authority(&key_id)]));
+        assert_eq!(id.unwrap(), "AQID.BgNVHSMEBTADgAEJ");
+        assert_eq!(renewal_id(&issue(&imitation, Vec::new())), None);
+        // With the issuer's address after the key identifier, each length takes two bytes.
+        let long =
+            [&[0x30, 0x81, 137, 0x80, 3, 1, 2, 3, 0xa1, 0x81, 129, 0x86, 127][..], &[b'a'; 127]];
+        assert_eq!(renewal_id(&issue(&[1], vec![authority(&long.concat())])).unwrap(), "AQID.AQ");
+    }
+
+    #[test]
+    fn only_the_acme_extension_answers_a_challenge() {
+        let digest = Sha256::digest("answer");
+        let right = issue(&[1], vec![CustomExtension::new_acme_identifier(&digest)]);
+        assert!(has_answer(&right, "answer") && !has_answer(&right, "another"));
+        let other =
+            CustomExtension::from_oid_content(&[1, 2, 3, 4], [&[4, 32], &digest[..]].concat());
+        assert!(!has_answer(&issue(&digest, vec![other]), "answer"));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use rustls::ServerConfig;
 use rustls::server::NoClientAuth;
 
 use super::accepting;
-use super::inspection::validity;
+use super::x509::Fields;
 
 mod loading;
 
@@ -69,6 +69,6 @@ impl PublicCertificate {
 fn parse(paths: [&Path; 2], texts: &[Vec<u8>; 2]) -> io::Result<(Arc<ServerConfig>, Duration)> {
     let certificate = loading::parse(paths, texts)?;
     let damaged = |error| io::Error::other(format!("{}: {error}", paths[0].display()));
-    let expires = Duration::from_millis(validity(&certificate.0[0]).map_err(damaged)?.end);
+    let expires = Duration::from_millis(Fields::of(&certificate.0[0]).map_err(damaged)?.valid.end);
     Ok((accepting(Arc::new(NoClientAuth), &certificate)?.into(), expires))
 }

@@ -7,6 +7,7 @@ use rustls::{ClientConfig, ClientConnection, Connection, RootCertStore, ServerCo
 
 use super::super::{Fingerprint, provider};
 use super::*;
+use crate::network::tls::x509::Fields;
 
 fn key() -> Key {
     Key::new([1; 32])
@@ -117,10 +118,6 @@ fn different_certificates_have_different_serial_numbers() {
             offer(&server("n1", &[host], &[]), &[]).certificate.clone(),
         ]);
     }
-    // The serial number follows the version.
-    let serial = |der: &Vec<u8>| {
-        let at = der.windows(6).position(|it| it == [0xa0, 3, 2, 1, 2, 2]).unwrap() + 6;
-        der[at + 1..][..der[at].into()].to_vec()
-    };
+    let serial = |der: &Vec<u8>| Fields::of(der).unwrap().serial.to_vec();
     assert_eq!(certificates.iter().map(serial).collect::<BTreeSet<_>>().len(), 7);
 }
