@@ -235,7 +235,7 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
         // A relative path may have no parent to sync.
         let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));
         let remedy = if source.leaves_files_to_bucket() {
-            "all else is exported; give this command the server's --files-at"
+            "everything else is exported; repeat this command with the server's --files-at"
         } else {
             "all else is exported; export from another server, or from a backup"
         };

@@ -146,7 +146,7 @@ fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
                 .map_err(|error| refuse(&format!("takes a file with the secret: {error}")))?;
         }
         if wanted.insert(name.clone(), Some(Text(text))).is_some() {
-            return Err(refuse("is given twice; a list has commas"));
+            return Err(refuse("is given twice; separate the items of a list with commas"));
         }
     }
     Ok(wanted)

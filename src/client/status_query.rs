@@ -207,7 +207,7 @@ impl Operator {
             let is_outdated =
                 matches!(&answer, Err(AskError::Refused(it)) if it.reason.contains(OUTDATED));
             if is_outdated && self.is_in_doubt() {
-                let reason = "the first try got no answer, and there was a change since";
+                let reason = "the first attempt got no answer, and the accounts or members have changed since then";
                 return Err(refused("CHANGE_REFUSED", reason));
             }
             if !is_outdated || tries >= OUTDATED_MAX {

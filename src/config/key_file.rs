@@ -42,7 +42,9 @@ pub(super) fn in_environment() -> Option<OsString> {
 fn read(path: &Path) -> Result<Key, StartError> {
     if path.to_string_lossy().contains(crate::domain::key::PREFIX) && !path.exists() {
         // The error must not quote it: errors end up in logs.
-        return usage(format!("the name of the key file is a key; put that into {KEY_VARIABLE}"));
+        return usage(format!(
+            "the name of the key file is a key, not a path; put the key into {KEY_VARIABLE}"
+        ));
     }
     let refuse = |reason: &dyn std::fmt::Display| {
         StartError::Usage(format!("the key file {}: {reason}", path.display()))

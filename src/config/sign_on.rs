@@ -98,7 +98,7 @@ impl SignOnSettings {
         } else if allows_nobody {
             "say who may sign on, with --oidc-groups or --oidc-domains"
         } else if audience.as_ref() == Some(&client_id) {
-            "--oidc-audience must differ from --oidc-client-id, or ID tokens would log in"
+            "--oidc-audience must differ from --oidc-client-id, or an ID token could be used to log in"
         } else {
             let scopes = listed(&self.oidc_scopes).into_iter().filter(|it| it != "openid");
             return Ok(Some(ProviderSettings {
@@ -127,7 +127,7 @@ impl SignOnSettings {
                 "--oidc-program-issuer is an address with https and without /.well-known/"
             }
             (_, audience) if audience == given(self.oidc_client_id.as_ref()) => {
-                "--oidc-program-audience must differ from --oidc-client-id, or ID tokens would log in"
+                "--oidc-program-audience must differ from --oidc-client-id, or an ID token could be used to log in"
             }
             (issuer, Some(audience)) => {
                 let issuer = issuer.or_else(|| given(self.oidc_issuer.as_ref()));

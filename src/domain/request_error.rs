@@ -155,7 +155,7 @@ pub enum RequestError {
         room_id: String,
     },
     /// `ROOM_KEY_NEEDED`: join again with the key of the room.
-    #[error("{room_id:?} needs a key, and this is not the one")]
+    #[error("{room_id:?} needs a key, and yours is missing or wrong")]
     RoomKeyNeeded {
         /// The id of the request.
         message_id: String,

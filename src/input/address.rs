@@ -149,7 +149,7 @@ pub(crate) fn meeting_url(text: &str) -> Result<String, String> {
         );
     }
     if path.contains(['?', '#']) && !path.ends_with(['?', '#', '=', '/', '-', '_']) {
-        return Err("gets the name of a meeting appended; leave out the part from ? or # on, or end it with =".into());
+        return Err("gets the name of a meeting appended, so it cannot have a query or a fragment; leave out the part from ? or # on, or end it with =".into());
     }
     let end = if path.ends_with(|it: char| it.is_ascii_alphanumeric()) { "/" } else { "" };
     Ok(format!("https://{name}{port}/{path}{end}"))

@@ -146,7 +146,7 @@ impl ConnectionManager {
             let is_full = self.count() >= most && !self.make_way();
             is_full.then(|| format!("this server has reached its limit of {most} connections"))
         } else {
-            Some("too many new connections from your address wait already".into())
+            Some("too many new connections from your address are pending".into())
         };
         if let Some(reason) = refusal {
             self.turn_away(socket, reason);

@@ -200,7 +200,8 @@ impl Objects for Bucket {
             answer => answer?,
         };
         let size = header(&answer, "content-length").parse();
-        size.map(Some).map_err(|_| io::Error::other("the object store names no size"))
+        size.map(Some)
+            .map_err(|_| io::Error::other("the object store's answer lacks the size of the object"))
     }
 
     fn get(&self, name: &str, size: u64) -> io::Result<Box<dyn Read>> {

@@ -144,7 +144,7 @@ pub(crate) fn copy_folder<R: Reader>(
         if earlier.is_ok_and(|(earlier, ())| earlier.reach > verified.reach)
             || has_more(&kept, &new).map_err(|error| unusable(&kept, "read", error))?
         {
-            let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
+            let problem = "has more than the data folder, so the data folder was truncated or is an old copy; keep it, and choose another folder for this backup".into();
             return Err(StartError::Data { path: to.into(), problem, source: None });
         }
         blocks.copy_to(to)?;

@@ -160,7 +160,7 @@ impl DataFolder {
             self.is_trusted = true;
             return Ok(());
         } else if !found.to_seal.is_empty() {
-            "is getting another key; start with that one, which finishes the change"
+            "is getting another key; start the server with the new key, which finishes the change"
         } else if !seal.has_key() {
             "was written with the key of a cluster; start with --key-file"
         } else if found.is_sealed() {

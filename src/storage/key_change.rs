@@ -74,7 +74,7 @@ pub fn change_key(path: &Path, old: OldKey, new: Option<&Key>) -> Result<(), Sta
     }
     if !old.is_lost && !identity.is_of(&old) {
         return refuse(
-            "was written with another key; name it with --old-key-file; if you did, somebody without the key has changed node.json: \
+            "was written with another key; name it with --old-key-file; if you have named the right key, somebody without the key has changed node.json: \
              set this folder aside, and start with an empty one"
                 .into(),
         );

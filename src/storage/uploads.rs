@@ -84,7 +84,10 @@ impl Uploads {
             return Err(ErrorKind::UnexpectedEof.into());
         }
         if expected.is_some_and(|expected| expected != hash) {
-            return Err(io::Error::new(ErrorKind::InvalidData, "the file has other bytes"));
+            return Err(io::Error::new(
+                ErrorKind::InvalidData,
+                "the file's content does not match its hash",
+            ));
         }
         files::inherit(part.as_file(), &self.path_of((number, hash)))?;
         part.as_file().sync_all()?;

@@ -111,7 +111,7 @@ fn what_cannot_be_is_refused_with_what_to_do() {
     for (words, said) in [
         (&["add", "n2"][..], "n2 is a voter already"),
         (&["add", "n9"], "n9 is not connected to the leader"),
-        (&["remove", "n9"], "n9 is no member; member list shows who is"),
+        (&["remove", "n9"], "n9 is no member; roundtable member list shows the members"),
     ] {
         let told = refused(&cluster, follower, 1, words);
         assert!(told.starts_with("roundtable: ") && told.contains(said), "{words:?}: {told}");

@@ -176,7 +176,7 @@ fn a_wiped_voter_helps_nobody_to_lead_before_it_is_repaired() {
         // It learns from n1 that it was a voter before.
         waits_for(&cluster, 1).filter(|text| text.contains("lost its log"))
     });
-    assert!(told.contains("promises and counts for nothing"), "{told}");
+    assert!(told.contains("neither votes nor counts for a majority"), "{told}");
     // Long enough for n1 to campaign, and for n2 to give a promise if it wanted to.
     sleep(QUIET * 2);
     for index in 0..2 {

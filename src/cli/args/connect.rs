@@ -28,7 +28,7 @@ pub struct ConnectArgs {
     #[arg(long, value_name = "PORT", default_value_t = config::DISCOVERY_PORT, global = true)]
     #[arg(value_parser = number::<u16>(0))]
     pub discovery_port: u16,
-    /// Use TLS, and accept only servers with this fingerprint (see `roundtable invite`), or with public certificates: public
+    /// Use TLS, and accept only servers with this fingerprint (see `roundtable invite`). Pass `public` to trust public certificates
     #[arg(long, value_name = "FINGERPRINT", global = true, value_parser = Keyword(Trust::from_str))]
     pub tls: Option<Trust>,
     /// File with the cluster key, for operators: to see rooms, and to change members and accounts. Or set `ROUNDTABLE_KEY`

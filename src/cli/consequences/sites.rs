@@ -40,7 +40,7 @@ pub(super) fn of_accounts(
 
 pub(super) fn of_removal(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
     let Some(status) = order(servers, &Order::List)?.status else {
-        return Ok(Plan::blocked("this cluster is no site".into()));
+        return Ok(Plan::blocked("this cluster is not a site".into()));
     };
     if status.name == **name {
         return Ok(Plan::blocked(

@@ -26,7 +26,7 @@ const NOT_FOR_SERVICE: [&str; 6] = ["/home", "/root", "/run", "/dev", "/tmp", "/
 fn doubt_about(typed: &str, has_store: bool) -> Option<&'static str> {
     let first = typed.split('/').next().unwrap_or_default();
     if first.starts_with(['~', '$']) {
-        Some("no shell has expanded it; give the full path")
+        Some("the shell has not expanded this path; give the full path")
     } else if first.contains([':', '\\']) || typed.starts_with("//") {
         Some("it looks like another machine; mount its folder here, or give s3://BUCKET/PREFIX")
     } else if has_store && !["", ".", ".."].contains(&first) {

@@ -148,7 +148,7 @@ fn order(
         return Ok(());
     }
     Err(StartError::Other(format!(
-        "the server runs, but has got no certificate for {}; mend the cause above, and then run: roundtable certificates retry",
+        "the server runs, but has got no certificate for {}; fix the cause above, and then run: roundtable certificates retry",
         failed.join(" and ")
     )))
 }

@@ -72,7 +72,7 @@ pub(super) fn become_voter(servers: &Servers, id: &NodeId) -> Result<(), StartEr
             let Some(member) = list.get(id).filter(|it| it.connected && list.leader.is_some())
             else {
                 return Err(not_yet(format!(
-                    "{id} and a leader do not reach each other; see roundtable explain, and repeat this command"
+                    "{id} and the leader cannot reach each other; see roundtable explain, and repeat this command"
                 )));
             };
             if member.role == MemberRole::Learner {

@@ -141,7 +141,7 @@ fn hand_over(
     homes.iter().for_each(|(it, home)| say!("The home of {} is {}.", words(it), visible(home)));
     if homes.values().any(|it| **it != **to) {
         return Err(StartError::Other(format!(
-            "not all have moved to {to}: that site was removed, or another order came"
+            "the move to {to} is incomplete: that site was removed, or another command has chosen another site"
         )));
     }
     Ok(Outcome::Done)

@@ -24,7 +24,7 @@ pub(crate) fn find_first_site(to: &[Address], own: &Servers) -> Result<FirstSite
     let original =
         servers_of_chat(own, None)?.into_iter().find_map(|(status, _)| status.operation.original);
     let original = original.ok_or_else(|| {
-        refuse("this needs the server on which version 0.6 or later has restored the backup")
+        refuse("connect to the server on which the backup was restored, with version 0.6 or later")
     })?;
     let other =
         Servers { addresses: to.iter().map(Address::to_string).collect(), tls: own.tls.clone() };
@@ -33,7 +33,7 @@ pub(crate) fn find_first_site(to: &[Address], own: &Servers) -> Result<FirstSite
     let name =
         sites.find(|(_, (cluster, _))| *cluster == original.cluster).map(|(name, _)| name.clone());
     let name = name.ok_or_else(|| {
-        refuse("the chat at --to has no site from which this backup is, or needs version 0.6")
+        refuse("the chat at --to has no site from which this backup is taken; name a server of the chat that made the backup, with version 0.6 or later")
     })?;
     Ok(FirstSite { name, listing, last: original.last })
 }
@@ -46,7 +46,7 @@ pub(super) fn run(to: &[Address], own: &Servers) -> Result<(), StartError> {
         }
         Some(_) => Order::Resume,
         None if to.is_empty() => {
-            let problem = "this cluster is no site; if its backup is older than the other sites, name one of their servers: --to HOST:PORT";
+            let problem = "this cluster is not a site; if its backup is older than the other sites, name one of their servers: --to HOST:PORT";
             return Err(StartError::Other(problem.into()));
         }
         None => {

@@ -80,7 +80,7 @@ pub(super) fn choose(
     let later = until_ms.map(|ms| usable.into_iter().find(|it| it.ms() >= ms));
     if later == Some(None) {
         warn(&format!(
-            "this backup is of {}, which is before --until, and lacks what happened in between; a server's data folder may still have that",
+            "this backup is of {}, which is before --until, and lacks what happened in between; a server's data folder may still have those changes",
             local_time(newest)
         ));
     }

@@ -73,6 +73,9 @@ pub(crate) struct Waiting {
 
 impl Waiting {
     pub(crate) fn reason(&self) -> String {
-        format!("this waits in the outbox for the site {}, and is delivered once", self.waits_for)
+        format!(
+            "this waits in the outbox for the site {}, and will be delivered once",
+            self.waits_for
+        )
     }
 }

@@ -91,7 +91,7 @@ impl TimerRequest {
                 it.trim().is_empty() || it.len() > TEXT_BYTES_MAX || it.contains('\u{1}')
             })
             .map(|_| {
-                format!("the text has 1 to {TEXT_BYTES_MAX} bytes, and neither files nor a thread")
+                format!("the text must have 1 to {TEXT_BYTES_MAX} bytes, and can neither have files nor go to a thread")
             })
         }
     }

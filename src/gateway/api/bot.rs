@@ -252,7 +252,8 @@ impl Bot<'_, '_> {
         if let Some(seat) = client.seat.filter(|_| self.is_seated) {
             return Ok(seat);
         }
-        let busy = || ApiError::new("TOO_MANY_REQUESTS", "too many requests with this token wait");
+        let busy =
+            || ApiError::new("TOO_MANY_REQUESTS", "too many requests with this token are pending");
         let seat = client.seats.take(self.token.id(), client.conn.id(), Instant::now() + WAIT_MAX);
         let seat = seat.ok_or_else(busy)?;
         self.is_seated = true;

@@ -110,7 +110,10 @@ pub(super) fn text_of(
     }
     let (text, ids) = slack_text::of_webhook(&payload, imported);
     if text.trim().is_empty() {
-        return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
+        return Err(ApiError::new(
+            "NO_TEXT",
+            "the message is empty: text, blocks and attachments have nothing to show",
+        ));
     }
     Ok((text, ids))
 }

@@ -222,7 +222,7 @@ pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, Ap
     };
     match change.make(&mut bot, Bot::deletion(&room, index, target), "") {
         Err(error) if error.code() == "NOT_FOUND" && is_of_other => {
-            Err(ApiError::new("NOT_YOURS", "only its sender and moderators delete a message"))
+            Err(ApiError::new("NOT_YOURS", "only the sender and moderators can delete a message"))
         }
         done => done,
     }

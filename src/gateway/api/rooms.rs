@@ -151,7 +151,7 @@ pub(super) fn join(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     if bot.outline(&room)?.as_admin {
         return Err(ApiError::new(
             "INVITE_NEEDED",
-            "an admin reads this room, but needs an invitation to join it",
+            "as an admin you can read this room, but you need an invitation to join it",
         ));
     }
     let request = Message::of(Kind::Follow, "").in_room(room).with_content(&Follow::default());

@@ -38,7 +38,7 @@ pub(super) fn set(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
         )
     })?;
     if draft.thread.is_some() {
-        return Err(ApiError::invalid("a later message cannot go to a thread"));
+        return Err(ApiError::invalid("a scheduled message cannot go to a thread"));
     }
     let room = room.map(|it| bot.place(&it)).transpose()?.unwrap_or_default();
     let whole = format!("{at} {room} {}", draft.text);

@@ -170,13 +170,13 @@ impl Denial {
             Self::NotSender => Self::NO_SENDER.to_error(id, entry),
             Self::KeyInUse => no_change(KEY_IN_USE),
             Self::TooManyReactions => limit(format!(
-                "a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
+                "a message can have at most {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
             )),
             Self::TooManyPins => no_change(&format!("a room has at most {PINS_MAX} pins")),
             Self::TooManySaved => no_change(&format!("you can save at most {SAVED_MAX} messages")),
-            Self::TooManyInvitations => {
-                no_change(&format!("at most {INVITATIONS_MAX} links are open"))
-            }
+            Self::TooManyInvitations => no_change(&format!(
+                "at most {INVITATIONS_MAX} invitation links can be open; revoke one first"
+            )),
             Self::NoTimer => no_change(NO_TIMER),
             Self::TooManyTimers => no_change(&format!(
                 "you can have {TIMERS_MAX} timers, with {TIMER_BYTES_MAX} bytes in all"

@@ -34,7 +34,7 @@ impl Denial {
     pub(super) const PLAIN_GUEST: Self = Self::Forbidden(
         "an account with the role guest cannot be in a private room; an admin can change its role",
     );
-    pub(super) const NO_SENDER: Self = Self::Forbidden("only its sender edits a message");
+    pub(super) const NO_SENDER: Self = Self::Forbidden("only its sender can edit a message");
     pub(super) const NOT_LISTED: Self =
         Self::Forbidden("this room is not on your list; join it first");
     pub(crate) const PROGRAM_TOKEN: Self =

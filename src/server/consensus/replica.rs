@@ -108,7 +108,7 @@ impl LogReplica {
         }
         if self.is_wiped(me) {
             return Some(
-                "this server is a voter that lost its log: it promises and counts for nothing until it has fetched the log \
+                "this server is a voter that lost its log: it neither votes nor counts for a majority until it has fetched the log \
                  from a leader"
                     .into(),
             );

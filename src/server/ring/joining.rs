@@ -34,7 +34,11 @@ impl Ring {
             // Entries with the count 0 say nothing, and would be merged again for each message.
             Some(Position::Clock(clock)) => Some(&clock.beyond(&VectorClock::new())),
             Some(Position::Sequence(_)) => {
-                return Err(invalid(msg, "content.after is of another design").into());
+                return Err(invalid(
+                    msg,
+                    "content.after is a position from a cluster with another design",
+                )
+                .into());
             }
         };
         let gap = self.gap_to(core, request, after, join.accept_gap)?;

@@ -110,7 +110,10 @@ impl ServerNode {
                     self.core.session_left(session, step);
                 }
                 if self.core.presence.get(session).is_some() {
-                    return Err(not_ready(&msg.message_id, "others do not know it yet"));
+                    return Err(not_ready(
+                        &msg.message_id,
+                        "the other servers do not know yet that this session has ended",
+                    ));
                 }
                 request.send(&self.core.ack(msg));
                 self.core.close(conn, "the client left", step);

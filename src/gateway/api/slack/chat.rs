@@ -15,7 +15,12 @@ impl Method<'_, '_> {
     /// The text of a new or changed message.
     fn text(&self) -> Outcome<String> {
         let text = self.ids.text(self.bot.client.seats, &self.args, "text")?;
-        let empty = || Failure::new("no_text", "text, blocks and attachments show nothing");
+        let empty = || {
+            Failure::new(
+                "no_text",
+                "the message is empty: text, blocks and attachments have nothing to show",
+            )
+        };
         Some(text).filter(|text| !text.trim().is_empty()).ok_or_else(empty)
     }
 
@@ -64,7 +69,10 @@ pub(super) fn post(method: &mut Method) -> Outcome<Value> {
 pub(super) fn update(method: &mut Method) -> Outcome<Value> {
     let ((room, index), text) = (method.target("ts")?, method.text()?);
     if method.read(&room, index)?.0.sender_id != method.ids.own {
-        return Err(Failure::new("cant_update_message", "only its sender changes a message"));
+        return Err(Failure::new(
+            "cant_update_message",
+            "only the sender of a message can edit it",
+        ));
     }
     let request = Message::of(Kind::Edit, "").in_room(&room).with_content(&Edit { index, text });
     method.bot.ask(request).map_err(Failure::naming("INVALID_FIELD", "msg_too_long"))?;
@@ -75,9 +83,10 @@ pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
     let (room, index) = method.target("ts")?;
     let request = Bot::deletion(&room, index, method.read(&room, index)?.0.message_id);
     method.bot.ask(request).map_err(|error| match error.code() {
-        "NOT_FOUND" | "NOT_YOURS" => {
-            Failure::new("cant_delete_message", "only its sender and moderators delete a message")
-        }
+        "NOT_FOUND" | "NOT_YOURS" => Failure::new(
+            "cant_delete_message",
+            "only the sender and moderators can delete a message",
+        ),
         _ => error.into(),
     })?;
     Ok(json!({ "channel": method.ids.channel(&room), "ts": method.args.text("ts") }))

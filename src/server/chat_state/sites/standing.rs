@@ -208,7 +208,7 @@ impl ReplicatedStorage {
                 self.publisher().begin(Standing::CatchingUp);
                 self.trail.note_always(audit::Record::new(RESUMED, "", ""));
             }
-            _ if self.sites.is_empty() => return Err(Denial::Site("this cluster is no site")),
+            _ if self.sites.is_empty() => return Err(Denial::Site("this cluster is not a site")),
             (Turn::Describe(site), Standing::Linked | Standing::CatchingUp) => {
                 _ = self.publisher().publish(own, Value::Site(site));
             }

@@ -175,8 +175,7 @@ impl Disks {
             return Err(reason);
         }
         log::error!(
-            "what this server's log says of other disks fits no majority of them ({id}: {reason}): this data folder was changed, or \
-             theirs were put back; it takes theirs as they are"
+            "most other servers' disks do not match what this server's log has recorded about them ({id}: {reason}): this data folder was changed, or theirs were restored from old copies; this server accepts their disks as they are"
         );
         self.trust_all();
         Ok(())

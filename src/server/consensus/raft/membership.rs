@@ -64,8 +64,7 @@ pub enum ChangeRefused {
     Never(String),
     /// The remaining voters would have no majority.
     #[error(
-        "of {}, who would be left to vote, {} of {} would have to be there; missing: {}; start what is missing, \
-         or remove that first",
+        "the remaining voters would be {}, and {} of {} must be connected; missing: {}; start the missing servers, or remove them first",
         names(.left), majority_of(.left.len()), .left.len(), names(.missing)
     )]
     NoMajority {
@@ -127,7 +126,9 @@ impl RaftNode {
             return later("this server does not lead; ask the leader");
         };
         if leading.transfer.is_some() {
-            return later("the leader hands over; say it again when another one leads");
+            return later(
+                "the leader is handing over leadership; repeat the command when another server leads",
+            );
         }
         if planted::change_while_uncommitted() {
             return Ok(());
@@ -135,13 +136,13 @@ impl RaftNode {
         // Without this rule, changes one at a time are unsafe (Ongaro, 2015).
         if leading.first > self.commit_index {
             return later(
-                "the leader is new and has not committed an entry of its own term yet; say it again in a moment",
+                "the leader is new and has not committed an entry of its own term yet; repeat the command in a moment",
             );
         }
         if !self.membership_is_settled() {
             let seq = self.configurations.latest_seq();
             return later(&format!(
-                "the change at place {seq} is not committed yet, and only one is made at a time; say it again when it is"
+                "the change at index {seq} is not committed yet, and only one is made at a time; repeat the command in a moment"
             ));
         }
         Ok(())
@@ -258,8 +259,9 @@ fn changed(
     change: &MembershipChange,
 ) -> Result<Configuration, ChangeRefused> {
     let never = |reason: String| Err(ChangeRefused::Never(reason));
-    let no_member =
-        |id| ChangeRefused::Never(format!("{id} is no member; member list shows who is"));
+    let no_member = |id| {
+        ChangeRefused::Never(format!("{id} is no member; roundtable member list shows the members"))
+    };
     let mut next = configuration.clone();
     match change {
         MembershipChange::AddLearner { node_id, disk, promote } => {

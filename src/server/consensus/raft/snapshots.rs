@@ -50,7 +50,7 @@ impl Snapshot {
         let is_whole = snapshot.is_whole();
         is_whole
             .then_some((snapshot, origin))
-            .ok_or_else(|| "its state is not the one that its first line tells of".into())
+            .ok_or_else(|| "its state does not match its first line".into())
     }
 
     /// Whether the state has the length and checksum that the head gives.
@@ -189,7 +189,7 @@ impl Snapshots {
         }
         if total > BYTES_MAX {
             log::error!(
-                "{from} sends a snapshot of {total} bytes that is refused: {BYTES_MAX} are the most"
+                "{from} sends a snapshot of {total} bytes that is refused: the limit is {BYTES_MAX}"
             );
             self.refused = Some((from.clone(), head));
             return 0;

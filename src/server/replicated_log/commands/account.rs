@@ -225,7 +225,7 @@ fn check_change(
             why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
         }
         AccountContent::Listed { .. } | AccountContent::Done => {
-            Err(invalid(msg, "this is an answer, and nothing was asked"))
+            Err(invalid(msg, "this content is an answer; send a request"))
         }
         _ => Ok(()),
     }
@@ -242,12 +242,14 @@ fn check_webhook(
 ) -> Result<(), RequestError> {
     must_all_run(STORE_SINCE, storage, log, msg)?;
     let AccountContent::Token { name, token } = change.clone() else {
-        return Err(invalid(msg, "only a token can be that of a webhook"));
+        return Err(invalid(msg, "a webhook can only be given with a new token"));
     };
     match storage.account(&name) {
         Some(account) if account.takes_webhooks() => {}
         Some(_) => {
-            let reason = format!("the account {name} is in other use; choose another name");
+            let reason = format!(
+                "the account {name} is already used for something else; choose another name"
+            );
             return Err(invalid(msg, &reason));
         }
         None => {

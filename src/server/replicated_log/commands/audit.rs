@@ -41,7 +41,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
     if !accepted.is_empty() {
         if !session.is_empty() || accepted.len() > ACCEPTED_BYTES_MAX {
-            let rule = format!("only an operator records up to {ACCEPTED_BYTES_MAX} bytes");
+            let rule = format!(
+                "only an operator can add to the audit trail, and at most {ACCEPTED_BYTES_MAX} bytes at once"
+            );
             return Err(invalid(msg, &rule).into());
         }
         check_id(msg)?;

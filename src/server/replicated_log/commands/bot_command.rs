@@ -49,7 +49,7 @@ pub(super) const HANDLER: Handler = Handler {
         match asked {
             CommandStep::Run { name, text } => relay.run(&engine.storage, request, &name, text),
             CommandStep::Reply { id, text } => relay.reply(&engine.storage, request, id, text),
-            _ => Err(invalid(request.msg, "a client sends only run and reply").into()),
+            _ => Err(invalid(request.msg, "content.kind must be run or reply").into()),
         }
     },
     ..PLAIN

@@ -44,7 +44,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             }
             EnrolEntry::Redeem { token, attempt, server }
         }
-        _ => return Err(invalid(msg, "this is an answer, and nothing was asked").into()),
+        _ => return Err(invalid(msg, "this content is an answer; send a request").into()),
     };
     let session = &operator_session(core, request.conn);
     let request = Request { session, ..request };

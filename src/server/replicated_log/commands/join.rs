@@ -44,7 +44,11 @@ impl LogEngine {
             None => None,
             Some(Position::Sequence(seq)) => Some(seq),
             Some(Position::Clock(_)) => {
-                return Err(invalid(msg, "content.after is of another design").into());
+                return Err(invalid(
+                    msg,
+                    "content.after is a position from a cluster with another design",
+                )
+                .into());
             }
         };
         let returns = core.agenda.note_rejoining(session, step.now)

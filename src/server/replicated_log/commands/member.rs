@@ -61,8 +61,7 @@ impl Core {
                 self.dial_servers(step);
                 Err(MemberContent::Refused {
                     reason: format!(
-                        "{id} is not connected; {address} is dialled now: see whether {id} runs there, with the same \
-                         --cluster and --design, and say it again"
+                        "{id} is not connected; {address} is dialled now: check that {id} runs there, with the same --cluster and --design, and repeat the command"
                     ),
                     retryable: true,
                 })
@@ -101,7 +100,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let Request { conn, msg, step, .. } = request;
     let asked: MemberContent = parse(msg)?;
     if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
-        return Err(invalid(msg, "this is an answer, and nothing was asked").into());
+        return Err(invalid(msg, "this content is an answer; send a request").into());
     }
     if !request.is_trusted(core) && asked != MemberContent::List {
         return Err(RequestError::KeyNeeded.into());
@@ -115,7 +114,10 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     };
     let Some(answer) = answer else {
         if engine.log.leader().is_none() {
-            return Err(not_ready(&msg.message_id, "nobody can change the members"));
+            return Err(not_ready(
+                &msg.message_id,
+                "the members cannot be changed without a leader",
+            ));
         }
         let message_id = msg.message_id.clone();
         let reason = "the leader has not answered".into();

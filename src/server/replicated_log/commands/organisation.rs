@@ -29,7 +29,8 @@ const INVITATION_DAYS_MAX: u64 = 90;
 const HINT_BYTES_MAX: usize = 200;
 const USES_MAX: u32 = 10_000;
 const EMOJI_NAME: &str = "an emoji needs a name that no standard emoji has, of letters, digits, - and _, and of at most 100 bytes";
-const NO_PASSWORDS: &str = "such a link needs passwords, and this chat has only single sign-on";
+const NO_PASSWORDS: &str =
+    "an invitation link for many people needs passwords, and this chat has only single sign-on";
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
@@ -45,8 +46,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if !(1..=INVITATION_DAYS_MAX * 86_400_000).contains(&lasts_ms)
                 || !(1..=USES_MAX).contains(&uses) =>
         {
-            let reason =
-                format!("a link has 1 to {USES_MAX} uses, within {INVITATION_DAYS_MAX} days");
+            let reason = format!(
+                "an invitation link must allow 1 to {USES_MAX} uses, and expire within {INVITATION_DAYS_MAX} days"
+            );
             return Err(invalid(msg, &reason).into());
         }
         TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
@@ -143,7 +145,7 @@ pub(crate) fn open_invitation(
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
         "this name is taken; choose another one"
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
-        "the chat has no room for another account (--accounts-max)"
+        "another account would exceed the limit of this chat (--accounts-max)"
     } else {
         return Ok(id);
     };

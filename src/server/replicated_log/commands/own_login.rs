@@ -154,7 +154,9 @@ fn check_space(
     msg: &Message,
 ) -> Result<(), RequestError> {
     let reason = if let Some(old) = log.member_before(LASTING_SINCE) {
-        format!("logins last once all servers are upgraded; {old} is not")
+        format!(
+            "a persistent login needs a newer version on all servers; {old} is not upgraded yet"
+        )
     } else if account.count_tokens(storage.log_time_ms()) >= LASTING_MAX {
         format!("this account has {LASTING_MAX} tokens; an admin can revoke some")
     } else {

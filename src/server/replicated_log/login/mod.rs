@@ -64,7 +64,7 @@ const CROWDED: &str = "too many people log in at the moment";
 const MANY_SESSIONS: &str = "this user has too many sessions; end some";
 
 /// The reason given when the sessions of an account have used up its [share](crate::server::core::limits) of the time.
-const BUSY_USER: &str = "the sessions of this user keep the server busy";
+const BUSY_USER: &str = "this user's sessions use too much of the server's time";
 
 /// When a refused login may try again.
 const TRY_AGAIN: Duration = Duration::from_secs(5);

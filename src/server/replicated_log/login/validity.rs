@@ -112,7 +112,7 @@ impl Logins {
         refuse_all(
             core,
             unseen,
-            "rights have changed, and others do not see you; connect again",
+            "your rights have changed, so others no longer see you online; connect again",
             step,
         );
     }

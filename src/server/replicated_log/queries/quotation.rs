@@ -13,7 +13,11 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let Request { conn, session, msg, step, .. } = request;
     let asked: QuotationRequest = parse(msg)?;
     if asked.message.iter().chain(&asked.quoted_by).count() + asked.reference.iter().len() != 1 {
-        return Err(invalid(msg, "give one of message, quoted_by and reference").into());
+        return Err(invalid(
+            msg,
+            "give exactly one of the fields message, quoted_by and reference",
+        )
+        .into());
     }
     engine.must_be_current(session, msg)?;
     let mut quotation =

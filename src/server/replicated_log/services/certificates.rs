@@ -21,7 +21,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         _ if cfg!(not(feature = "acme")) => Some("this server was built without the feature acme"),
         _ if core.config.key.is_none() => Some("this cluster has no key"),
         CertificateRequest::Start(plan) => plan.fault(),
-        CertificateRequest::Done => Some("this is an answer, and nothing was asked"),
+        CertificateRequest::Done => Some("this content is an answer; send a request"),
         _ => None,
     };
     if let Some(fault) = fault {

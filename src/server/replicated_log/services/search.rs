@@ -126,7 +126,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         None => begin_search(engine, core, request)?,
     };
     let Some(mut page) = page else {
-        let (message_id, reason) = (msg.message_id.clone(), "too many searches wait".into());
+        let (message_id, reason) = (msg.message_id.clone(), "too many searches are queued".into());
         return Err(Blocked::WaitForAnswer(
             RequestError::NotReady { message_id, reason },
             WAIT_MAX,

@@ -89,7 +89,9 @@ impl MailRules {
             return Err("this server was built without the feature mail".into());
         }
         if self.user.is_some() != self.password.is_some() {
-            return Err("smtp-user and smtp-password-file need each other".into());
+            return Err(
+                "smtp-user and smtp-password-file need each other: set both, or neither".into()
+            );
         }
         Ok(Some(MailSettings {
             server,

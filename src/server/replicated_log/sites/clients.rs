@@ -54,7 +54,7 @@ pub(super) fn tell_waiting(engine: &mut LogEngine, core: &mut Core, step: &Step)
                 step.cm.send_to_conn(*conn, &notice.with_content(&waiting).to_frame());
             } else if entry.sender_id.is_empty() && is_cut {
                 let reason = format!(
-                    "{}; a right that it takes away has ended here already",
+                    "{}; if the change removes a right, this site enforces that already",
                     waiting.reason()
                 );
                 core.refuse(

@@ -335,11 +335,11 @@ impl Leader {
         if self.quiet_beats >= QUIET_BEATS && cx.append(Change::Turn(Turn::CaughtUp)).is_some() {
             self.quiet_beats = 0;
             log::warn!(
-                "has copied from other sites what it lacked of its own rooms and accounts; logins and marks are not among that"
+                "this site has copied the missing parts of its own rooms and accounts from other sites, except for logins and marks"
             );
             for site in cx.storage().sites.unreachable().keys() {
                 log::warn!(
-                    "goes on without the site {site}, and takes what only that has when it returns"
+                    "this site goes on without the site {site}; when {site} returns, the messages that only {site} has are copied"
                 );
             }
         }

@@ -167,7 +167,7 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         }
         Order::Remove { name, lost: false, .. } if sites.unreachable().contains_key(&*name) => {
             return Err(Denial::Site(
-                "that site cannot be reached; if it never returns, give up what only it has with --lost",
+                "that site cannot be reached; if it will never return, add --lost, which gives up the data that no other site has",
             ));
         }
         Order::Remove { name, lost, .. }
@@ -176,7 +176,7 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
             Turn::Remove(name.into())
         }
         Order::Move { .. } if sites.is_empty() => {
-            return Err(Denial::Site("this cluster is no site"));
+            return Err(Denial::Site("this cluster is not a site"));
         }
         Order::Remove { .. } | Order::Move { .. } if !sites.has_rules(V0_5) => {
             return Err(Denial::Site("a hand-over needs version 0.5 on all servers of all sites"));
@@ -289,7 +289,7 @@ pub(super) fn own_site(engine: &LogEngine, core: &Core) -> Site {
     if site.is_fixed { site } else { Site { addresses: own, ..site } }
 }
 
-/// The part of STATUS; `None` if this cluster is no site.
+/// The part of STATUS; `None` if this cluster is not a site.
 pub(crate) fn describe(engine: &LogEngine) -> Option<SitesStatus> {
     let sites = Some(&engine.storage.sites).filter(|it| !it.is_empty())?;
     let link = |site: &String| {

@@ -228,6 +228,6 @@ fn mark_if_upgraded(storage: &ReplicatedStorage, step: &Step) {
 pub(crate) fn snapshot_unreadable(seq: Index, reason: &str) -> String {
     format!(
         "the snapshot of entry {seq} cannot be read: {reason}; if this program is older than the one that wrote \
-         it, start the newer one, else an empty data folder"
+         it, start the newer one; otherwise start with an empty data folder"
     )
 }

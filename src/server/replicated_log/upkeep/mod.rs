@@ -76,7 +76,9 @@ impl Upkeep {
     fn tell_what_is_missing(&mut self, log: &LogReplica, blocks: &Blocks, now: Instant) {
         let Some(missing) = log.waits_for().or_else(|| blocks.waits_for_block()) else {
             if self.wait.take().is_some_and(|(_, told)| told) {
-                log::info!("what was missing is there");
+                log::info!(
+                    "this server has stopped waiting: it has a majority, its log and the history that it needs"
+                );
             }
             return;
         };

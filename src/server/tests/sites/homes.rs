@@ -58,7 +58,7 @@ fn linking_can_be_repeated_and_refuses_what_would_clash() {
         (2, json!({"kind": "admit", "name": "s2", "site": own, "first": "s0"}), "to itself"),
         (0, json!({"kind": "remove", "name": "s0", "lost": true}), "take over"),
         (0, json!({"kind": "remove", "name": "s9", "lost": true}), "no site with this name"),
-        (2, json!({"kind": "resume"}), "is no site"),
+        (2, json!({"kind": "resume"}), "is not a site"),
     ] {
         let answer = world.order(site, "SITE", order);
         assert!(answer["reason"].as_str().is_some_and(|it| it.contains(words)), "{answer}");
