@@ -19,13 +19,13 @@ use super::settings::Chat;
 use super::source::choice::{chats_in, check_folder, local_time};
 use super::source::{Source, private_folder};
 use super::{Outcome, warn};
-use crate::client::AskError;
+use crate::client::QueryError;
 use crate::client::status_query::ask;
 use crate::config::key_file::given_key;
 use crate::config::stores::{BucketSettings, Place};
 use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::{NO_PLACE, Order, Ordered, Progress, Task};
-use crate::domain::{ClusterId, Kind, Message};
+use crate::domain::content::operation::{Order, Ordered, Progress, Skip, Task};
+use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::input::quantity::size_text;
 use crate::objects::generations::Backups;
@@ -184,8 +184,8 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
                 is_done = true;
             }
             Progress::Failed(reason) => failed.push(format!("{node}: {reason}")),
-            Progress::Skipped(reason) => {
-                if reason == NO_PLACE {
+            Progress::Skipped(Skip { reason, cause }) => {
+                if cause == Cause::NoBackupPlace {
                     warn(&format!("{node} makes no backups"));
                 }
                 skipped.push(format!("{node}: {reason}"));
@@ -225,7 +225,11 @@ pub(super) fn begin_backup(servers: &Servers) -> bool {
     let answered = answers.iter().filter(|answer| answer.status.is_ok());
     let begun = answered
         .filter_map(|answer| ask::<Ordered>(&answer.address, &question, servers.tls.as_ref()).ok());
-    begun.filter(|ordered| ordered.progress == Some(Progress::Working)).count() > 0
+    begun
+        .filter_map(Ordered::into_progress)
+        .filter(|progress| *progress == Progress::Working)
+        .count()
+        > 0
 }
 
 /// Gives `task` to all `servers` at once, and returns how it has ended on each.
@@ -236,13 +240,14 @@ pub(super) fn order(servers: &Servers, task: Task) -> Vec<Progress> {
     loop {
         let each = all.iter_mut().zip(&servers.addresses);
         for ((progress, heard), address) in each.filter(|it| it.0.0 == Progress::Working) {
-            *progress = match ask(address, &question, servers.tls.as_ref()) {
-                Ok(Ordered { progress: Some(progress) }) => progress,
-                Ok(_) => Progress::Skipped("it needs version 0.5 for this".into()),
-                Err(AskError::Refused(it)) if !it.retryable => Progress::Failed(it.reason),
-                Err(_) if heard.elapsed() < SILENCE_MAX => continue,
-                Err(error) => Progress::Failed(format!("it no longer answers: {error}")),
-            };
+            *progress =
+                match ask(address, &question, servers.tls.as_ref()).map(Ordered::into_progress) {
+                    Ok(Some(progress)) => progress,
+                    Ok(None) => Progress::Skipped("it needs version 0.5 for this".into()),
+                    Err(QueryError::Refused(it)) if !it.retryable => Progress::Failed(it.reason),
+                    Err(_) if heard.elapsed() < SILENCE_MAX => continue,
+                    Err(error) => Progress::Failed(format!("it no longer answers: {error}")),
+                };
             *heard = Instant::now();
         }
         if all.iter().all(|it| it.0 != Progress::Working) {

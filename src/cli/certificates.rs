@@ -18,7 +18,7 @@ use super::render::local;
 use super::settings::Chat;
 use super::{Outcome, warn};
 use crate::client::status_query::ask;
-use crate::client::{AskError, fetch_status};
+use crate::client::{QueryError, fetch_status};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{
     CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
@@ -195,13 +195,13 @@ fn find(connect: &ConnectArgs) -> Result<(Servers, ClusterStatus), StartError> {
     Ok((servers, status))
 }
 
-pub(super) fn send(servers: &Servers, request: &CertificateRequest) -> Result<(), AskError> {
+pub(super) fn send(servers: &Servers, request: &CertificateRequest) -> Result<(), QueryError> {
     let msg = Message::of(Kind::Certificate, "").with_id("certificate").with_content(request);
     servers.ask(|address, tls| ask::<CertificateRequest>(address, &msg, tls)).map(drop)
 }
 
 /// Lets the chat of `servers` order in place of the chat `from`. Returns whether that was its owner.
-pub(super) fn take_over(servers: &Servers, from: ClusterId) -> Result<bool, AskError> {
+pub(super) fn take_over(servers: &Servers, from: ClusterId) -> Result<bool, QueryError> {
     let acme = servers.ask(|address, tls| fetch_status(address, "", tls))?.operation.acme;
     let Some(acme) = acme.filter(|it| it.left_to == Some(from)) else { return Ok(false) };
     send(servers, &CertificateRequest::TakeOver { from })?;
@@ -210,7 +210,7 @@ pub(super) fn take_over(servers: &Servers, from: ClusterId) -> Result<bool, AskE
 }
 
 /// Waits until each name has had its due attempt, and the server shows what it has got.
-pub(super) fn await_orders(servers: &Servers) -> Result<ClusterStatus, AskError> {
+pub(super) fn await_orders(servers: &Servers) -> Result<ClusterStatus, QueryError> {
     let (began, mut has_told, mut done) = (Instant::now(), false, BTreeSet::new());
     loop {
         let (status, is_done) = servers.ask(|address, tls| {

@@ -10,7 +10,7 @@ use super::window::NOTICES;
 use super::{complain, password};
 use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
-use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
+use crate::client::{ChatClient, ClientSettings, Operator, Password, QueryError};
 use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
@@ -60,21 +60,21 @@ impl Servers {
     /// Asks the servers in turn, until one answers or refuses for good. If none does, the error is the first refusal.
     pub(super) fn ask<T>(
         &self,
-        mut ask: impl FnMut(&str, Option<&ClientTls>) -> Result<T, AskError>,
-    ) -> Result<T, AskError> {
+        mut ask: impl FnMut(&str, Option<&ClientTls>) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
         let (mut refused, mut failures) = (None, Vec::new());
         for address in &self.addresses {
             match ask(address, self.tls.as_ref()) {
-                Err(AskError::Refused(refusal)) if refusal.retryable => {
+                Err(QueryError::Refused(refusal)) if refusal.retryable => {
                     refused.get_or_insert(refusal);
                 }
-                Err(AskError::Io(error)) => failures.push(format!("{address}: {error}")),
+                Err(QueryError::Io(error)) => failures.push(format!("{address}: {error}")),
                 other => return other,
             }
         }
         Err(refused.map_or_else(
             || io::Error::other(format!("no server answers ({})", failures.join("; "))).into(),
-            AskError::Refused,
+            QueryError::Refused,
         ))
     }
 }

@@ -39,13 +39,16 @@ pub(crate) struct Consent {
     /// Only print the consequences, and change nothing
     #[arg(long)]
     pub(crate) dry_run: bool,
+    /// For a command without these flags: another command that has them, and makes the same change.
+    #[arg(skip)]
+    pub(crate) other_command: Option<&'static str>,
 }
 
 impl Consent {
     /// The flags in `given`, whose command may lack them.
     pub(super) fn of(given: &ArgMatches) -> Self {
         let flag = |id| given.try_get_one::<bool>(id).is_ok_and(|value| value == Some(&true));
-        Self { yes: flag("yes"), dry_run: flag("dry_run") }
+        Self { yes: flag("yes"), dry_run: flag("dry_run"), other_command: None }
     }
 
     /// For a command whose own words name the loss.
@@ -101,7 +104,10 @@ impl Plan {
             return Ok(Outcome::Done);
         }
         if !(self.losses.is_empty() || consent.yes || agrees()) {
-            return Err(StartError::Other("nothing was changed; to go on, add --yes".into()));
+            let remedy = consent
+                .other_command
+                .map_or("add --yes".into(), |command| format!("give --yes to {command}"));
+            return Err(StartError::Other(format!("nothing was changed; to go on, {remedy}")));
         }
         let outcome = command()?;
         self.losses.iter().for_each(|loss| record(loss, servers));

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::connect::Servers;
-use crate::client::AskError;
+use crate::client::QueryError;
 use crate::client::fetch_status;
 use crate::client::status_query::ask;
 use crate::domain::checked::NUMBER_MAX;
@@ -83,7 +83,7 @@ impl JoinToken {
         servers: &Servers,
         id: &NodeId,
         attempt: &Token,
-    ) -> Result<(Key, Shared), AskError> {
+    ) -> Result<(Key, Shared), QueryError> {
         let request = message(&Enrolment::Redeem {
             token: self.secret.reveal(),
             attempt: attempt.reveal(),

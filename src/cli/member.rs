@@ -15,9 +15,9 @@ use super::output::{json_line, show};
 use super::render::columns;
 use super::status::names;
 use super::{Outcome, complain, warn};
-use crate::client::{AskError, Operator, fetch_status};
-use crate::domain::NodeId;
+use crate::client::{Operator, QueryError, fetch_status};
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
+use crate::domain::{Cause, NodeId};
 use crate::error::StartError;
 use crate::visible::visible_lines;
 
@@ -26,8 +26,6 @@ const LOOK: Duration = Duration::from_millis(200);
 
 /// How long `add` waits for a server that may be starting.
 const START_TIME: Duration = Duration::from_secs(8);
-/// What leaders of all releases say about such a server.
-const NOT_CONNECTED: &str = "is not connected to the leader";
 
 /// Executes `command`.
 pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartError> {
@@ -44,11 +42,11 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
     let mut list = loop {
         let waited = match ask(&mut servers, &mut operator, &request) {
             Ok(list) => break list,
-            Err(AskError::Refused(refusal)) if refusal.retryable => {
+            Err(QueryError::Refused(refusal)) if refusal.retryable => {
                 waiting.wait_for(&refusal.reason)
             }
-            Err(AskError::Refused(refusal))
-                if refusal.reason.contains(NOT_CONNECTED) && Instant::now() < started_by =>
+            Err(QueryError::Refused(refusal))
+                if refusal.cause() == Cause::NotConnected && Instant::now() < started_by =>
             {
                 sleep(LOOK);
                 Ok(())
@@ -87,8 +85,8 @@ fn ask(
     servers: &mut Servers,
     operator: &mut Operator,
     request: &MemberContent,
-) -> Result<MemberList, AskError> {
-    let list = servers.ask(|address, tls| operator.ask_members(address, request, tls))?;
+) -> Result<MemberList, QueryError> {
+    let list = servers.ask(|address, tls| operator.members(address, request, tls))?;
     for address in list.members.iter().filter_map(|member| member.address.as_deref()) {
         if !servers.addresses.iter().any(|known| known == address) {
             servers.addresses.push(address.into());

@@ -7,7 +7,7 @@ use super::args::client::{LOBBY, warn_if_converted};
 use super::connect::Servers;
 use super::warn;
 use crate::client::status_query::ask;
-use crate::client::{AskError, ChatClient};
+use crate::client::{ChatClient, QueryError};
 use crate::domain::Message;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
@@ -58,7 +58,7 @@ fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, St
     let question = question.clone().with_id("resolve");
     match servers.ask(|address, tls| ask(address, &question, tls)) {
         // Unless the server is just too old, it also refuses the command, which then says why.
-        Err(AskError::Refused(refusal)) if !refusal.retryable => Ok(None),
+        Err(QueryError::Refused(refusal)) if !refusal.retryable => Ok(None),
         found => Ok(Some(found?)),
     }
 }

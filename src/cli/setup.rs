@@ -20,7 +20,7 @@ use super::user::{INVITATION_MS, SEND_LINK};
 use super::{Outcome, page_link};
 use crate::client::status_query::ask;
 use crate::client::status_query::{list_accounts, refused};
-use crate::client::{AskError, Operator, fetch_status};
+use crate::client::{Operator, QueryError, fetch_status};
 use crate::config::given::Given;
 use crate::config::key_file::{given_key, random_key};
 use crate::config::stores::StoreSettings;
@@ -30,7 +30,7 @@ use crate::domain::content::{
     AccountContent, ClusterStatus, Liveness, NewLogin, NewToken, Role, ServerStatus,
 };
 use crate::domain::ids::Name;
-use crate::domain::{ClusterId, Key, NodeId};
+use crate::domain::{Cause, ClusterId, Key, NodeId};
 use crate::error::StartError;
 use crate::input::address::web_url;
 use crate::input::name;
@@ -307,18 +307,18 @@ fn must_be_of(
 }
 
 /// Repeats `step` until it succeeds, is refused for good, or has failed for too long.
-fn patiently<T>(mut step: impl FnMut() -> Result<T, AskError>) -> Result<T, AskError> {
+fn patiently<T>(mut step: impl FnMut() -> Result<T, QueryError>) -> Result<T, QueryError> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         match step() {
-            Err(AskError::Refused(it)) if !it.retryable => return Err(AskError::Refused(it)),
+            Err(QueryError::Refused(it)) if !it.retryable => return Err(QueryError::Refused(it)),
             Err(_) if Instant::now() < deadline => std::thread::sleep(LOOK),
             done => return done,
         }
     }
 }
 
-fn not_yet(reason: String) -> AskError {
+fn not_yet(reason: String) -> QueryError {
     std::io::Error::other(reason).into()
 }
 
@@ -341,8 +341,12 @@ fn start(install: &Installation, key: &Key) -> Result<Servers, StartError> {
 fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), StartError> {
     let status = patiently(|| {
         let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
+        if let Some((Cause::Removed, reason)) = status.obstacle()
+            && status.leader.is_none()
+        {
+            return Err(refused("REMOVED", reason));
+        }
         match &status.not_ready {
-            Some(reason) if reason.contains("was removed") => Err(refused("REMOVED", reason)),
             Some(reason) => Err(not_yet(format!("the server takes no clients: {reason}"))),
             None => Ok(status),
         }
@@ -356,7 +360,7 @@ fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), St
 }
 
 /// Whether `name` has an account, or had one that was removed.
-fn knows_account(own: &Servers, name: &Name) -> Result<bool, AskError> {
+fn knows_account(own: &Servers, name: &Name) -> Result<bool, QueryError> {
     let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
     let Resolved { found } = patiently(|| own.ask(|address, tls| ask(address, &question, tls)))?;
     Ok(found
@@ -389,7 +393,7 @@ fn invite_admin(own: &Servers, name: &Name) -> Result<(), StartError> {
             return Ok(());
         }
     };
-    patiently(|| own.ask(|address, tls| Operator::default().ask_accounts(address, &request, tls)))?;
+    patiently(|| own.ask(|address, tls| Operator::default().accounts(address, &request, tls)))?;
     say!(
         "\nThe first admin is {name}. {SEND_LINK}\n\n  {}",
         visible(&page_link::invitation(&page, name, &code))

@@ -13,7 +13,7 @@ use super::connect::Servers;
 use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::status::sites_table;
-use crate::client::status_query::{AskError, ask};
+use crate::client::status_query::{QueryError, ask};
 use crate::server::chat_state::sites::directory::Class;
 use crate::visible::visible;
 
@@ -94,11 +94,11 @@ fn address(text: &str) -> Result<Address, String> {
     TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.parse().map_err(|it| format!("{it}"))
 }
 
-pub(super) fn order(servers: &Servers, order: &Order) -> Result<Listing, AskError> {
+pub(super) fn order(servers: &Servers, order: &Order) -> Result<Listing, QueryError> {
     ask_site(servers, order)
 }
 
-fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, AskError> {
+fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, QueryError> {
     let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
     servers.ask(|address, tls| ask(address, &request, tls))
 }
@@ -147,7 +147,7 @@ pub(super) fn run(args: &SiteArgs) -> Result<Outcome, StartError> {
 pub(super) fn link(
     (own, name): (&Servers, &Name),
     (first, first_name): (&Servers, &Name),
-) -> Result<(), AskError> {
+) -> Result<(), QueryError> {
     let site = order(own, &Order::Introduce { name: name.clone() })?.own;
     let records =
         order(first, &Order::Admit { name: name.clone(), site, first: first_name.clone() })?

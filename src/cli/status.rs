@@ -7,14 +7,14 @@ use super::args::{Check, Format, StatusArgs};
 use super::connect::Servers;
 use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
-use crate::client::{AskError, fetch_status, fetch_status_of_room};
+use crate::client::{QueryError, fetch_status, fetch_status_of_room};
 pub use crate::compat::status::table;
-use crate::domain::NodeId;
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::content::{
-    ClusterStatus, ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus,
-    RoomStatus, Statistics,
+    ClusterStatus, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, RoomStatus,
+    Statistics,
 };
+use crate::domain::{ErrorReply, NodeId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::visible::visible;
@@ -48,7 +48,7 @@ fn with_all_rooms(
     address: &str,
     after: &str,
     tls: Option<&ClientTls>,
-) -> Result<ClusterStatus, AskError> {
+) -> Result<ClusterStatus, QueryError> {
     let mut status = fetch_status(address, after, tls)?;
     for _ in 1..PAGES_MAX {
         let Some(after) = status.next.take() else { break };
@@ -60,17 +60,16 @@ fn with_all_rooms(
 }
 
 /// A line for a server that is `wanted` (alive or ready), or the reason why it is not.
-fn as_wanted(status: &ClusterStatus, wanted: Check) -> Result<String, AskError> {
+fn as_wanted(status: &ClusterStatus, wanted: Check) -> Result<String, QueryError> {
     let node = visible(status.node.as_str());
     match (wanted, &status.not_ready) {
         (Check::Alive, _) => Ok(format!("{node} answers")),
         (Check::Ready, None) => Ok(format!("{node} accepts clients")),
-        (Check::Ready, Some(why)) => Err(AskError::Refused(ErrorContent {
-            code: "NOT_READY".into(),
-            reason: format!("{node} accepts no clients: {why}"),
-            retryable: true,
-            retry_after_s: None,
-        })),
+        (Check::Ready, Some(why)) => Err(QueryError::Refused(ErrorReply::new(
+            "NOT_READY",
+            format!("{node} accepts no clients: {why}"),
+            true,
+        ))),
     }
 }
 

@@ -21,7 +21,7 @@ use super::page_link::page_at;
 use super::render::{columns, local};
 use super::{Outcome, names, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, set_display_name};
-use crate::client::{AskError, ChatClient, fetch_status};
+use crate::client::{ChatClient, QueryError, fetch_status};
 pub use crate::compat::options::run_user as run;
 use crate::domain::Token;
 use crate::domain::content::{
@@ -119,7 +119,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
             if has_role && args.is_restricted {
                 return operator.restrict(address, &order.request, tls);
             }
-            operator.ask_accounts(address, &order.request, tls)
+            operator.accounts(address, &order.request, tls)
         });
         answer.map(|_| order).map_err(|error| failure(&error, &operator, "user list"))
     };
@@ -194,7 +194,7 @@ pub(super) fn invite(
     let Order { request, token, .. } =
         order(AccountCommand::<()>::Passwd { name: name.clone(), invite: true }, no_password)?;
     let page = servers.ask(|address, tls| {
-        operator.ask_accounts(address, &request, tls)?;
+        operator.accounts(address, &request, tls)?;
         Ok(page.get_or_insert_with(|| page_at(address, tls)).clone())
     })?;
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
@@ -222,7 +222,7 @@ fn name_account(naming: Option<Naming>, hidden_group: Option<Name>, servers: &Se
 }
 
 /// All accounts and webhooks.
-fn accounts(servers: &Servers) -> Result<Listed, AskError> {
+fn accounts(servers: &Servers) -> Result<Listed, QueryError> {
     let mut all = Listed::default();
     loop {
         let page = servers.ask(|address, tls| list_accounts(address, all.next.clone(), tls))?;

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::Password;
-use super::status_query::{AskError, connected, is_safe, wait_for};
+use super::status_query::{QueryError, connected, is_safe, wait_for};
 use crate::domain::content::ClientJoin;
 use crate::domain::content::mail::Email;
 use crate::domain::{Kind, Message};
@@ -22,7 +22,7 @@ pub(crate) fn user_of_address(
     tls: Option<&ClientTls>,
     email: &Email,
     password: &Password,
-) -> Result<Option<String>, AskError> {
+) -> Result<Option<String>, QueryError> {
     connected(server, tls, |conn| {
         if !is_safe(conn) {
             return Ok(None);
@@ -32,7 +32,7 @@ pub(crate) fn user_of_address(
             &Message::of(Kind::ClientJoin, email.as_str()).with_id("address").with_content(&join),
         );
         match wait_for(conn, Kind::Ack) {
-            Err(AskError::Refused(refusal))
+            Err(QueryError::Refused(refusal))
                 if ["WRONG_PASSWORD", "INVALID_NAME"].contains(&&*refusal.code) =>
             {
                 Ok(None)

@@ -46,4 +46,4 @@ pub use event::{Delivery, Event, News};
 pub use session::Question;
 pub use session::identity::Password;
 pub use status_query::{AskError, Operator, ask_accounts, query_status, query_status_of_room};
-pub(crate) use status_query::{fetch_status, fetch_status_of_room};
+pub(crate) use status_query::{QueryError, fetch_status, fetch_status_of_room};

@@ -6,14 +6,14 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::keeper::is_local;
+pub use crate::compat::queries::{AskError, ask_accounts};
 pub use crate::compat::status::{query_status, query_status_of_room};
 use crate::domain::content::{
-    AccountContent, ClusterStatus, ErrorContent, MemberContent, MemberList, Naming, OUTDATED,
-    Position, StatusRequest, UNANSWERED,
+    AccountContent, ClusterStatus, MemberContent, MemberList, Naming, Position, StatusRequest,
 };
 use crate::domain::ids::Name;
 use crate::domain::webhook::{Listed, NewWebhook};
-use crate::domain::{ClusterName, Kind, Message};
+use crate::domain::{Cause, ClusterName, ErrorReply, Kind, Message};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
@@ -30,17 +30,27 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why a request was not answered.
 #[derive(Debug, thiserror::Error)]
-pub enum AskError {
+pub(crate) enum QueryError {
     /// No server replied, or the reply was invalid.
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The server refused the request.
     #[error("{}", .0.reason)]
-    Refused(ErrorContent),
+    Refused(ErrorReply),
 }
 
-impl From<AskError> for StartError {
-    fn from(error: AskError) -> Self {
+impl QueryError {
+    /// The cause, if a server has refused the request.
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        match self {
+            Self::Io(_) => None,
+            Self::Refused(refusal) => Some(refusal.cause()),
+        }
+    }
+}
+
+impl From<QueryError> for StartError {
+    fn from(error: QueryError) -> Self {
         Self::Other(error.to_string())
     }
 }
@@ -52,7 +62,7 @@ pub(crate) fn fetch_status(
     address: &str,
     after: &str,
     tls: Option<&ClientTls>,
-) -> Result<ClusterStatus, AskError> {
+) -> Result<ClusterStatus, QueryError> {
     let asked = StatusRequest { after: Some(after.into()) };
     let question = Message::of(Kind::Status, "").with_id("status").with_content(&asked);
     ask(address, &question, tls)
@@ -63,18 +73,9 @@ pub(crate) fn fetch_status_of_room(
     address: &str,
     room_id: &str,
     tls: Option<&ClientTls>,
-) -> Result<ClusterStatus, AskError> {
+) -> Result<ClusterStatus, QueryError> {
     let question = Message::of(Kind::Status, "").with_id("status").in_room(room_id);
     ask(address, &question, tls)
-}
-
-/// Asks the server at `address` to list or change accounts, as a new [`Operator`].
-pub fn ask_accounts(
-    address: &str,
-    request: &AccountContent,
-    tls: Option<&ClientTls>,
-) -> Result<AccountContent, AskError> {
-    Operator::default().ask_accounts(address, request, tls)
 }
 
 /// Asks the server at `address` for the accounts `after` a name, with their webhooks.
@@ -82,7 +83,7 @@ pub(crate) fn list_accounts(
     address: &str,
     after: Option<Name>,
     tls: Option<&ClientTls>,
-) -> Result<Listed, AskError> {
+) -> Result<Listed, QueryError> {
     let question = Message::of(Kind::Account, "").with_id("account");
     ask(address, &question.with_content(&AccountContent::List { after }), tls)
 }
@@ -92,7 +93,7 @@ pub(crate) fn set_display_name(
     address: &str,
     naming: &Naming,
     tls: Option<&ClientTls>,
-) -> Result<(), AskError> {
+) -> Result<(), QueryError> {
     let request = Message::of(Kind::Person, "").with_id("person").with_content(naming);
     connected(address, tls, |conn| {
         conn.send(&request);
@@ -124,12 +125,12 @@ impl Operator {
 
     /// Asks the server at `address` for the members of the cluster, or to add or remove one. It answers with the resulting
     /// members. Where the cluster has a key, `tls` must have it for a change. Blocks for a few seconds at most.
-    pub fn ask_members(
+    pub(crate) fn members(
         &mut self,
         address: &str,
         request: &MemberContent,
         tls: Option<&ClientTls>,
-    ) -> Result<MemberList, AskError> {
+    ) -> Result<MemberList, QueryError> {
         let question = Message::of(Kind::Member, "").with_id("member").with_content(request);
         let answer = match request {
             MemberContent::List => ask(address, &question, tls),
@@ -143,12 +144,12 @@ impl Operator {
 
     /// Asks the server at `address` to list or change accounts. If the cluster has a key, `tls` must have it, too; otherwise the
     /// server must be on this machine. Blocks for a few seconds at most.
-    pub fn ask_accounts(
+    pub(crate) fn accounts(
         &mut self,
         address: &str,
         request: &AccountContent,
         tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, AskError> {
+    ) -> Result<AccountContent, QueryError> {
         let question = Message::of(Kind::Account, "").with_id("account").with_content(request);
         match request {
             AccountContent::List { .. } => ask(address, &question, tls),
@@ -156,13 +157,13 @@ impl Operator {
         }
     }
 
-    /// [`ask_accounts`](Self::ask_accounts) for a second factor.
+    /// [`accounts`](Self::accounts) for a second factor.
     pub(crate) fn change_login(
         &mut self,
         address: &str,
         request: &crate::domain::content::login::LoginRequest,
         tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, AskError> {
+    ) -> Result<AccountContent, QueryError> {
         self.change(
             address,
             Message::of(Kind::Login, "").with_id("login").with_content(request),
@@ -170,24 +171,24 @@ impl Operator {
         )
     }
 
-    /// [`ask_accounts`](Self::ask_accounts) for a new webhook.
+    /// [`accounts`](Self::accounts) for a new webhook.
     pub(crate) fn add_webhook(
         &mut self,
         address: &str,
         webhook: &NewWebhook,
         tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, AskError> {
+    ) -> Result<AccountContent, QueryError> {
         let question = Message::of(Kind::Account, "").with_id("account");
         self.change(address, question.with_content(webhook), tls)
     }
 
-    /// [`ask_accounts`](Self::ask_accounts) for a guest that is to be restricted.
+    /// [`accounts`](Self::accounts) for a guest that is to be restricted.
     pub(crate) fn restrict(
         &mut self,
         address: &str,
         request: &AccountContent,
         tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, AskError> {
+    ) -> Result<AccountContent, QueryError> {
         self.restricts = true;
         let question = Message::of(Kind::Account, "").with_id("account");
         self.change(address, question.with_content(&restricted(request)), tls)
@@ -199,13 +200,13 @@ impl Operator {
         address: &str,
         mut question: Message,
         tls: Option<&ClientTls>,
-    ) -> Result<T, AskError> {
+    ) -> Result<T, QueryError> {
         let mut tries = 0;
         loop {
             tries += 1;
             let answer = connected(address, tls, |conn| self.try_change(conn, &mut question));
             let is_outdated =
-                matches!(&answer, Err(AskError::Refused(it)) if it.reason.contains(OUTDATED));
+                answer.as_ref().is_err_and(|error| error.cause() == Some(Cause::Outdated));
             if is_outdated && self.is_in_doubt() {
                 let reason = "the first attempt got no answer, and the accounts or members have changed since then";
                 return Err(refused("CHANGE_REFUSED", reason));
@@ -222,7 +223,7 @@ impl Operator {
         &mut self,
         conn: &TCPConnection,
         question: &mut Message,
-    ) -> Result<T, AskError> {
+    ) -> Result<T, QueryError> {
         let status: ClusterStatus =
             exchange(conn, &Message::of(Kind::Status, "").with_id("status"))?;
         if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
@@ -238,11 +239,11 @@ impl Operator {
         let answer = exchange(conn, question);
         let may_be_made = match &answer {
             Ok(_) => false,
-            Err(AskError::Io(_)) => true,
-            Err(AskError::Refused(it)) if it.code == "CHANGE_REFUSED" => {
-                it.reason.contains(UNANSWERED)
+            Err(QueryError::Io(_)) => true,
+            Err(QueryError::Refused(it)) if it.code == "CHANGE_REFUSED" => {
+                it.cause() == Cause::Unanswered
             }
-            Err(AskError::Refused(it)) => it.retryable && !it.reason.contains(OUTDATED),
+            Err(QueryError::Refused(it)) => it.retryable && it.cause() != Cause::Outdated,
         };
         if may_be_made {
             self.unanswered.clone_from(&question.position);
@@ -263,13 +264,13 @@ pub(super) const CANNOT_RESTRICT: &str =
     "a restricted guest needs version 0.4 on all servers, and this one is older";
 
 /// An older server would ignore the flag, and make a guest that reads all public rooms. It does not know ROSTER either.
-fn must_know_restricted(conn: &TCPConnection) -> Result<(), AskError> {
+fn must_know_restricted(conn: &TCPConnection) -> Result<(), QueryError> {
     conn.send(&Message::of(Kind::Roster, "").with_id("version"));
     match wait_for(conn, Kind::Roster) {
-        Err(AskError::Refused(it)) if it.code == "UNKNOWN_TYPE" => {
+        Err(QueryError::Refused(it)) if it.code == "UNKNOWN_TYPE" => {
             Err(refused("CHANGE_REFUSED", CANNOT_RESTRICT))
         }
-        Err(AskError::Refused(it)) if it.code == "JOIN_FIRST" => Ok(()),
+        Err(QueryError::Refused(it)) if it.code == "JOIN_FIRST" => Ok(()),
         other => other.map(drop),
     }
 }
@@ -279,7 +280,7 @@ pub(crate) fn ask<T: DeserializeOwned>(
     address: &str,
     question: &Message,
     tls: Option<&ClientTls>,
-) -> Result<T, AskError> {
+) -> Result<T, QueryError> {
     connected(address, tls, |conn| exchange(conn, question))
 }
 
@@ -287,8 +288,8 @@ pub(crate) fn ask<T: DeserializeOwned>(
 pub(crate) fn connected<T>(
     address: &str,
     tls: Option<&ClientTls>,
-    talk: impl FnOnce(&TCPConnection) -> Result<T, AskError>,
-) -> Result<T, AskError> {
+    talk: impl FnOnce(&TCPConnection) -> Result<T, QueryError>,
+) -> Result<T, QueryError> {
     let threads = Threads::new("ask");
     let mut settings = ConnectionSettings::new("ask");
     settings.tls.dials = tls.cloned();
@@ -303,7 +304,10 @@ pub(crate) fn connected<T>(
 }
 
 /// Sends `question` and waits for an answer of the same type.
-fn exchange<T: DeserializeOwned>(conn: &TCPConnection, question: &Message) -> Result<T, AskError> {
+fn exchange<T: DeserializeOwned>(
+    conn: &TCPConnection,
+    question: &Message,
+) -> Result<T, QueryError> {
     if !is_safe(conn) && question.kind() == Kind::Account {
         // The request may have the hash of a password, and anybody may answer at this address.
         let reason = "accounts on another machine need the cluster's key: give --key-file";
@@ -319,18 +323,17 @@ pub(crate) fn is_safe(conn: &TCPConnection) -> bool {
 }
 
 /// A refusal that no other try changes.
-pub(crate) fn refused(code: &str, reason: &str) -> AskError {
-    let (code, reason) = (code.into(), reason.into());
-    AskError::Refused(ErrorContent { code, reason, retryable: false, retry_after_s: None })
+pub(crate) fn refused(code: &str, reason: &str) -> QueryError {
+    QueryError::Refused(ErrorReply::new(code, reason, false))
 }
 
 /// The next message of the type `wanted`, or the server's refusal as an error.
-pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, AskError> {
+pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, QueryError> {
     loop {
         match conn.receive() {
             Ok(Some(msg)) if msg.kind() == wanted => return Ok(msg),
             Ok(Some(msg)) if msg.kind() == Kind::Error => {
-                return Err(AskError::Refused(msg.content.parse().map_err(io::Error::other)?));
+                return Err(QueryError::Refused(msg.content.parse().map_err(io::Error::other)?));
             }
             // A server that waits for something sends heartbeats.
             Ok(Some(_)) => {}
@@ -346,7 +349,7 @@ pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, As
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::RequestError;
+    use crate::domain::{Refusal, RequestError};
 
     #[test]
     fn a_status_comes_back_from_a_server_that_answers_in_any_framing() {
@@ -379,7 +382,7 @@ mod tests {
     fn try_at(
         operator: &mut Operator,
         applied: u64,
-        error: Option<RequestError>,
+        error: Option<Refusal>,
     ) -> (Option<Position>, String) {
         use std::io::{Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -401,7 +404,8 @@ mod tests {
             writeln!(&socket, "{status}").unwrap();
             tell.send(read().and_then(|change| change.position)).unwrap();
             if let Some(error) = error {
-                writeln!(&socket, "{}", error.to_message("n1").serialize()).unwrap();
+                let answer = error.in_words(error.error.code(), error.to_string(), "n1");
+                writeln!(&socket, "{}", answer.serialize()).unwrap();
             }
         };
         threads.spawn("server", serve).unwrap();
@@ -416,8 +420,8 @@ mod tests {
         let mut operator = Operator::default();
         assert_eq!(try_at(&mut operator, 7, None).0, Some(Position::Sequence(7)));
         let outdated =
-            RequestError::NotReady { message_id: String::new(), reason: OUTDATED.into() };
-        let (position, error) = try_at(&mut operator, 9, Some(outdated));
+            RequestError::NotReady { message_id: String::new(), reason: "any words".into() };
+        let (position, error) = try_at(&mut operator, 9, Some(outdated.because(Cause::Outdated)));
         assert_eq!(position, Some(Position::Sequence(7)));
         assert!(error.contains("no answer") && operator.is_in_doubt(), "{error}");
     }

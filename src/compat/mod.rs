@@ -13,5 +13,6 @@ pub mod guide;
 pub(crate) mod message;
 pub(crate) mod options;
 pub(crate) mod paths;
+pub(crate) mod queries;
 pub(crate) mod settings;
 pub(crate) mod status;

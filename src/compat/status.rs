@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::queries::released;
 use crate::cli::status::status_table;
 use crate::client::{AskError, fetch_status, fetch_status_of_room};
 use crate::domain::content::{
@@ -144,7 +145,7 @@ pub fn query_status(
     after: &str,
     tls: Option<&ClientTls>,
 ) -> Result<Status, AskError> {
-    fetch_status(address, after, tls).map(Into::into)
+    fetch_status(address, after, tls).map(Into::into).map_err(released)
 }
 
 /// [`query_status`] with the room `room_id` only.
@@ -153,7 +154,7 @@ pub fn query_status_of_room(
     room_id: &str,
     tls: Option<&ClientTls>,
 ) -> Result<Status, AskError> {
-    fetch_status_of_room(address, room_id, tls).map(Into::into)
+    fetch_status_of_room(address, room_id, tls).map(Into::into).map_err(released)
 }
 
 /// The status as lines and tables.

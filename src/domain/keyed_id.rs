@@ -9,9 +9,6 @@ use serde::{Deserialize, Serialize};
 
 const PREFIX: &str = "key.";
 
-/// The reason for refusing an id whose key is known with the hash of another message.
-pub(crate) const KEY_IN_USE: &str = "another message has this key";
-
 /// The two hashes in such an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KeyedId {

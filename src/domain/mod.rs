@@ -36,6 +36,7 @@ pub(crate) mod outbound;
 pub(crate) mod provider;
 pub mod raft_content;
 
+pub(crate) mod refusal;
 pub(crate) mod request_checks;
 pub mod request_error;
 pub mod secret;
@@ -70,6 +71,7 @@ pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
 pub use message::{Content, Frame, Kind, Message, MessageType, TeamType};
+pub(crate) use refusal::{Cause, ErrorReply, Refusal};
 pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;

@@ -2,8 +2,8 @@
 
 use strum::{EnumCount, IntoStaticStr};
 
-use super::content::ErrorContent;
 use super::message::{Kind, Message, MessageType};
+use super::refusal::Refusal;
 
 /// Why a request was refused. Each variant has its own `content.code` and its own remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, EnumCount, IntoStaticStr)]
@@ -466,26 +466,14 @@ impl RequestError {
 
     /// The ERROR message for the other side, sent by `sender_id`.
     pub fn to_message(&self, sender_id: &str) -> Message {
-        self.in_words(self.code(), self.to_string(), sender_id)
-    }
-
-    /// The same, with this `code` and `reason`.
-    pub(crate) fn in_words(&self, code: &str, reason: String, sender_id: &str) -> Message {
-        Message::of(Kind::Error, sender_id).with_id(self.message_id()).with_content(&ErrorContent {
-            code: code.into(),
-            reason,
-            retryable: self.retryable(),
-            retry_after_s: match self {
-                Self::TooManyLogins { seconds, .. } => Some(*seconds),
-                _ => None,
-            },
-        })
+        Refusal::from(self).in_words(self.code(), self.to_string(), sender_id)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::content::ErrorContent;
 
     #[test]
     fn an_error_message_carries_code_reason_and_the_id_that_it_answers() {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Finding, ServerAnswer, names};
-use crate::domain::NodeId;
 use crate::domain::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
 use crate::domain::timestamp::ago;
+use crate::domain::{Cause, NodeId};
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;
@@ -153,12 +153,12 @@ fn wrong_clocks(said: &[&ClusterStatus]) -> Option<Finding> {
 /// What a server itself says it waits for.
 fn waits(status: &ClusterStatus) -> Option<Finding> {
     let order = status.order.as_ref()?;
-    let waits_for = order.waits_for.as_ref()?;
-    if order.voters.is_empty() || waits_for.starts_with("no majority") {
+    let (cause, waits_for) = status.obstacle()?;
+    if order.voters.is_empty() || cause == Cause::NoMajority {
         return None; // The verdict reports it.
     }
     // A contradiction of two logs names its own remedy.
-    let remedy = if waits_for.contains("--recover") {
+    let remedy = if cause == Cause::LogsContradict {
         "The messages of both are still there: nothing is deleted before you decide."
     } else {
         "It resumes when a leader is elected; the first line says what that needs."

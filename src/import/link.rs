@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::records::ImportError;
-use crate::client::AskError;
+use crate::client::QueryError;
 use crate::client::status_query::{connected, is_safe, refused, wait_for};
 use crate::config::is_loopback;
 use crate::domain::content::import::{FoundPost, Import, ImportItem, PostKey, Survey};
@@ -165,7 +165,7 @@ impl Link {
     /// Repeats `talk` with the servers in turn, until it succeeds or is refused for good.
     fn at_any_server<T>(
         &mut self,
-        mut talk: impl FnMut(&mut Self) -> Result<T, AskError>,
+        mut talk: impl FnMut(&mut Self) -> Result<T, QueryError>,
     ) -> Result<T, ImportError> {
         let (mut since, mut tries) = (None, 0);
         loop {
@@ -177,12 +177,12 @@ impl Link {
             tries += 1;
             let may_pass = match &error {
                 // A server closes a connection that has been idle.
-                AskError::Refused(it) => it.retryable || it.code == "HELLO_TIMEOUT",
-                AskError::Io(it) if it.kind() == ErrorKind::PermissionDenied => false,
-                AskError::Io(_) => self.has_answered || tries < self.addresses.len(),
+                QueryError::Refused(it) => it.retryable || it.code == "HELLO_TIMEOUT",
+                QueryError::Io(it) if it.kind() == ErrorKind::PermissionDenied => false,
+                QueryError::Io(_) => self.has_answered || tries < self.addresses.len(),
             };
             if !may_pass || since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
-                let is_old = matches!(&error, AskError::Refused(it) if it.code == "UNKNOWN_TYPE");
+                let is_old = matches!(&error, QueryError::Refused(it) if it.code == "UNKNOWN_TYPE");
                 let hint = if is_old { "; an import needs version 0.3 on all servers" } else { "" };
                 return Err(ImportError(format!("{}: {error}{hint}", self.addresses[0])));
             }
@@ -192,7 +192,7 @@ impl Link {
     }
 
     /// The connection to the first server, which is opened if there is none.
-    fn connection(&mut self) -> Result<Arc<TCPConnection>, AskError> {
+    fn connection(&mut self) -> Result<Arc<TCPConnection>, QueryError> {
         if let Some(conn) = &self.conn {
             return Ok(conn.clone());
         }
@@ -240,7 +240,7 @@ impl Drop for Link {
     }
 }
 
-fn exchange(conn: &TCPConnection, request: &Message, wanted: Kind) -> Result<Message, AskError> {
+fn exchange(conn: &TCPConnection, request: &Message, wanted: Kind) -> Result<Message, QueryError> {
     conn.send(request);
     wait_for(conn, wanted)
 }

@@ -5,19 +5,21 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use strum::EnumCount;
+use strum::{EnumCount, IntoEnumIterator};
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     AccountContent, Away, ClientHeartbeat, ClientJoin, ClusterStatus, Coordinator, Deletion,
-    DiscoveryContent, ElectionContent, ElectionOk, Entrance, ErrorContent, Heartbeat, Held, Hello,
-    HistoryPage, HistoryRequest, JoinRoom, Joined, Kick, Leave, MemberContent, MetadataContent,
-    Mode, NewName, Presence, Question, ReadMarker, Registration, Rename, Statistics, StatusRequest,
-    SyncContent, TermStart, TopicChange, Users, UsersRequest, Welcome,
+    DiscoveryContent, ElectionContent, ElectionOk, Entrance, Heartbeat, Held, Hello, HistoryPage,
+    HistoryRequest, JoinRoom, Joined, Kick, Leave, MemberContent, MetadataContent, Mode, NewName,
+    Presence, Question, ReadMarker, Registration, Rename, Statistics, StatusRequest, SyncContent,
+    TermStart, TopicChange, Users, UsersRequest, Welcome,
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
 use crate::domain::content::{SearchPage, SearchRequest, search_frame};
-use crate::domain::{Address, Content, Incarnation, Kind, Message, content, raft_content};
+use crate::domain::{
+    Address, Cause, Content, ErrorReply, Incarnation, Kind, Message, content, raft_content,
+};
 use crate::error::RequestError;
 
 const MESSAGES: &str = include_str!("../../docs/reference/messages.md");
@@ -61,7 +63,8 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Welcome" => rewrite::<Welcome>(content),
         "JoinRoom" => rewrite::<JoinRoom>(content),
         "Joined" => rewrite::<Joined>(content),
-        "ErrorContent" => rewrite::<ErrorContent>(content),
+        "ErrorReply" => rewrite::<ErrorReply>(content),
+        "ErrorContent" => rewrite::<content::ErrorContent>(content),
         "DiscoveryContent" => rewrite::<DiscoveryContent>(content),
         "ClusterStatus" => rewrite::<ClusterStatus>(content),
         "StatusRequest" => rewrite::<StatusRequest>(content),
@@ -410,7 +413,8 @@ fn every_error() -> Vec<RequestError> {
 
 /// `code`, `retryable` and `closes` of each row of the table of errors.
 fn rows_of_errors() -> BTreeSet<(&'static str, bool, bool)> {
-    let rows = MESSAGES.lines().filter_map(|line| line.strip_prefix("| `"));
+    let (errors, _) = MESSAGES.split_once("### Causes").unwrap();
+    let rows = errors.lines().filter_map(|line| line.strip_prefix("| `"));
     rows.map(|row| {
         let (code, rest) = row.split_once("` | ").unwrap();
         let cells: Vec<&str> = rest.trim_end_matches(" |").split(" | ").collect();
@@ -426,6 +430,14 @@ fn the_table_of_errors_is_the_errors() {
     let expected: BTreeSet<_> =
         errors.iter().map(|error| (error.code(), error.retryable(), error.closes())).collect();
     assert_eq!(rows_of_errors(), expected);
+}
+
+#[test]
+fn the_table_of_causes_is_the_causes() {
+    let (_, table) = MESSAGES.split_once("### Causes").unwrap();
+    let names = table.lines().filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0));
+    let causes = Cause::iter().map(|cause| serde_json::to_string(&cause).unwrap());
+    assert_eq!(names.map(|name| format!("{name:?}")).collect::<BTreeSet<_>>(), causes.collect());
 }
 
 #[test]

@@ -23,8 +23,8 @@ fn spare_voters(members: &[MemberStatus]) -> usize {
 
 /// The plan is empty if no server answers, because the command itself waits for one.
 pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
-    let list = servers
-        .ask(|address, tls| Operator::default().ask_members(address, &MemberContent::List, tls));
+    let list =
+        servers.ask(|address, tls| Operator::default().members(address, &MemberContent::List, tls));
     let (mut plan, mut members) =
         (Plan::default(), list.map(|list| list.members).unwrap_or_default());
     let before = spare_voters(&members);

@@ -9,7 +9,7 @@ use super::TerminalClient;
 use crate::cli::output::say;
 use crate::cli::render::plain;
 use crate::cli::window::Window;
-use crate::client::status_query::{AskError, connected};
+use crate::client::status_query::{QueryError, connected};
 use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
 use crate::domain::{ChatText, Kind, Message};
 use crate::input::quantity::size_text;
@@ -115,7 +115,7 @@ impl TerminalClient {
             last = match connected(address, self.client.tls(), |conn| Ok(transfer(conn, address)?))
             {
                 Ok(()) => return Ok(()),
-                Err(AskError::Io(error)) if error.kind() == ErrorKind::PermissionDenied => {
+                Err(QueryError::Io(error)) if error.kind() == ErrorKind::PermissionDenied => {
                     return Err(error);
                 }
                 Err(error) => io::Error::other(error),

@@ -11,7 +11,7 @@ use crate::cli::consequences::{Consent, Plan};
 use crate::cli::explain::servers_of_chat;
 use crate::cli::render::counted;
 use crate::cli::{Outcome, warn};
-use crate::client::AskError;
+use crate::client::QueryError;
 use crate::client::status_query::ask;
 use crate::domain::content::Release;
 use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
@@ -71,7 +71,7 @@ impl Chat {
         &self,
         at: Option<usize>,
         request: &SettingsRequest,
-    ) -> Result<SettingsAnswer, AskError> {
+    ) -> Result<SettingsAnswer, QueryError> {
         let question = Message::of(Kind::Settings, "").with_id("settings").with_content(request);
         let mut heard = Instant::now();
         loop {
@@ -81,7 +81,9 @@ impl Chat {
             };
             match answer {
                 Ok(SettingsAnswer::Working) => heard = Instant::now(),
-                Err(AskError::Refused(it)) if !it.retryable => return Err(AskError::Refused(it)),
+                Err(QueryError::Refused(it)) if !it.retryable => {
+                    return Err(QueryError::Refused(it));
+                }
                 Err(_) if heard.elapsed() < PATIENCE => {}
                 done => return done,
             }
@@ -114,7 +116,7 @@ impl Chat {
         let problem = match self.ask(Some(at), &request) {
             Ok(SettingsAnswer::Checked(checked)) => return Ok(checked),
             Ok(_) => return Err(unexpected()),
-            Err(AskError::Refused(it)) if !it.retryable => format!("refuses: {}", it.reason),
+            Err(QueryError::Refused(it)) if !it.retryable => format!("refuses: {}", it.reason),
             Err(error) => {
                 format!("cannot check it, which needs a majority: {error}; see roundtable explain")
             }
@@ -218,7 +220,7 @@ impl Chat {
         match self.ask(None, request) {
             Ok(SettingsAnswer::Report(report)) => Ok(report.version),
             Ok(_) => Err(unexpected()),
-            Err(AskError::Refused(it)) if !it.retryable => Err(StartError::Other(it.reason)),
+            Err(QueryError::Refused(it)) if !it.retryable => Err(StartError::Other(it.reason)),
             Err(error) => Err(StartError::Other(format!(
                 "{error}; the change may have been made: see roundtable settings"
             ))),

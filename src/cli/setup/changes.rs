@@ -86,11 +86,8 @@ pub(super) fn apply_to_chat(
         return Ok(());
     }
     // `init` has no `--yes`.
-    chat.change(new, Consent::default(), Format::Text).map_err(|error| {
-        StartError::Other(
-            error.to_string().replace("add --yes", "give --yes to roundtable settings"),
-        )
-    })
+    let consent = Consent { other_command: Some("roundtable settings"), ..Consent::default() };
+    chat.change(new, consent, Format::Text).map_err(|error| StartError::Other(error.to_string()))
 }
 
 /// What a restored chat must not use unasked, with the id of its original.

@@ -12,7 +12,7 @@ use crate::cli::{text_of, warn};
 use crate::client::fetch_status;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::operation::{Progress, Task};
+use crate::domain::content::operation::{Progress, Skip, Task};
 use crate::domain::content::settings::PLACES;
 use crate::error::StartError;
 use crate::explain::owners;
@@ -121,7 +121,7 @@ pub(super) fn confirm(install: &Installation, own: &Servers) -> Result<(), Start
     }
     match order(own, Task::TryWriting).remove(0) {
         Progress::Done(text) => say!("{}", visible_lines(&text)),
-        Progress::Failed(fault) | Progress::Skipped(fault) => {
+        Progress::Failed(fault) | Progress::Skipped(Skip { reason: fault, .. }) => {
             let problem = format!(
                 "the server runs, but has not written to its place for backups or files: {fault}; it keeps trying; see roundtable settings"
             );

@@ -45,8 +45,8 @@ pub(super) fn check(
     {
         match progress {
             Progress::Failed(why) => faults.push(format!("{}: {why}", server.id)),
-            Progress::Skipped(why) => {
-                warn(&format!("{} has not tried {address}: {why}", server.id));
+            Progress::Skipped(skip) => {
+                warn(&format!("{} has not tried {address}: {}", server.id, skip.reason));
             }
             Progress::Done(_) | Progress::Working => {}
         }

@@ -6,18 +6,18 @@ use super::{LOOK, PATIENCE, not_yet, patiently};
 use crate::cli::complain;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
-use crate::client::{AskError, Operator};
+use crate::client::{Operator, QueryError};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
 use crate::explain::risks::TWO_VOTERS;
 
-fn ask(servers: &Servers, request: &MemberContent) -> Result<MemberList, AskError> {
-    servers.ask(|address, tls| Operator::default().ask_members(address, request, tls))
+fn ask(servers: &Servers, request: &MemberContent) -> Result<MemberList, QueryError> {
+    servers.ask(|address, tls| Operator::default().members(address, request, tls))
 }
 
 /// The members, as the leader sees them.
-fn list(servers: &Servers) -> Result<MemberList, AskError> {
+fn list(servers: &Servers) -> Result<MemberList, QueryError> {
     patiently(|| {
         let list = Some(ask(servers, &MemberContent::List)?).filter(|it| it.leader.is_some());
         list.ok_or_else(|| not_yet("no leader is elected; see roundtable explain".into()))

@@ -17,14 +17,14 @@ use crate::cli::consequences::Consent;
 use crate::cli::output::{note, say};
 use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
-use crate::client::status_query::AskError;
+use crate::client::status_query::QueryError;
+use crate::domain::Cause;
 use crate::domain::content::settings::Text;
 use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
 use crate::error::StartError;
 use crate::input::name;
 use crate::server::chat_state::sites::directory::{Class, Subject};
-use crate::server::chat_state::sites::standing::STILL_HEARD;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 use crate::visible::{visible, visible_lines};
 
@@ -84,7 +84,10 @@ pub(crate) fn elsewhere<'a>(
     homes.map(|(subject, home)| (subject.name, format!("site:{home}"))).collect()
 }
 
-pub(crate) fn survey(servers: &Servers, subjects: BTreeSet<Subject>) -> Result<Listing, AskError> {
+pub(crate) fn survey(
+    servers: &Servers,
+    subjects: BTreeSet<Subject>,
+) -> Result<Listing, QueryError> {
     order(servers, &Order::Survey { subjects })
 }
 
@@ -217,7 +220,7 @@ pub(super) fn give_up(name: &Name, servers: &Servers) -> Result<(), StartError> 
     while let Err(error) =
         order(servers, &Order::Remove { name: name.clone(), lost: true, at_once: true })
     {
-        if !error.to_string().contains(STILL_HEARD) || looks.next().is_none() {
+        if error.cause() != Some(Cause::SiteStillHeard) || looks.next().is_none() {
             return Err(error.into());
         }
         std::thread::sleep(LOOK_INTERVAL);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{Address, ClusterId, Index};
+use crate::domain::{Address, Cause, ClusterId, Index};
 
 /// See the module. Servers before version 0.4 send none of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,13 +150,27 @@ pub(crate) enum Task {
     },
 }
 
-/// Why a server without backups skips an order.
-pub(crate) const NO_PLACE: &str = "it has no --backup-to";
-
 /// The answer to an [`Order`]. A server before version 0.5 sends its status instead.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Ordered {
-    pub(crate) progress: Option<Progress>,
+    progress: Option<Progress>,
+    /// Why the order was skipped. It stands beside `progress`, whose form released commands expect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause>,
+}
+
+impl Ordered {
+    pub(crate) fn new(progress: Progress) -> Self {
+        let cause = if let Progress::Skipped(skip) = &progress { Some(skip.cause) } else { None };
+        Self { progress: Some(progress), cause }
+    }
+
+    pub(crate) fn into_progress(mut self) -> Option<Progress> {
+        if let Some(Progress::Skipped(skip)) = &mut self.progress {
+            skip.cause = Cause::received(self.cause, &skip.reason);
+        }
+        self.progress
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,6 +179,45 @@ pub(crate) enum Progress {
     Working,
     Done(String),
     /// It is no work for this server.
-    Skipped(String),
+    Skipped(Skip),
     Failed(String),
+}
+
+/// Why a server skips an order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Skip {
+    pub(crate) reason: String,
+    #[serde(skip)]
+    pub(crate) cause: Cause,
+}
+
+impl Skip {
+    /// The server has no place for backups.
+    pub(crate) fn no_place() -> Self {
+        Self { reason: "it has no --backup-to".into(), cause: Cause::NoBackupPlace }
+    }
+}
+
+impl From<&str> for Skip {
+    fn from(reason: &str) -> Self {
+        Self { reason: reason.into(), cause: Cause::Other }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_skipped_order_keeps_its_released_form_and_its_cause() {
+        let skipped = Progress::Skipped(Skip::no_place());
+        let released = r#"{"progress":{"skipped":"it has no --backup-to"}}"#;
+        let current = serde_json::to_string(&Ordered::new(skipped.clone())).unwrap();
+        assert_eq!(current, released.replace("}}", r#"},"cause":"no_backup_place"}"#));
+        for json in [released, &current] {
+            let ordered: Ordered = serde_json::from_str(json).unwrap();
+            assert_eq!(ordered.into_progress().as_ref(), Some(&skipped));
+        }
+    }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::operation::Operation;
 use super::{HeldBack, Limits, OrderStatus, Rule, StorageStatus, Topic};
+use crate::domain::Cause;
 use crate::domain::checked::{Address, ClusterName};
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::NodeId;
@@ -86,6 +87,9 @@ pub(crate) struct ClusterStatus {
     /// Why this server accepts no clients now, in a sentence; absent if it accepts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) not_ready: Option<String>,
+    /// The cause of [`OrderStatus::waits_for`]; absent from older servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) wait_cause: Option<Cause>,
     /// The usage of its limits, by name; absent from older servers.
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
     pub(crate) limits: Limits,
@@ -97,6 +101,14 @@ pub(crate) struct ClusterStatus {
     /// How pushes to closed browsers fare; absent in the design `ring`.
     #[serde(skip)]
     pub(crate) pushes: Option<PushStatus>,
+}
+
+impl ClusterStatus {
+    /// What the server waits for: the cause, and a sentence for the operator.
+    pub(crate) fn obstacle(&self) -> Option<(Cause, &str)> {
+        let sentence = self.order.as_ref()?.waits_for.as_deref()?;
+        Some((Cause::received(self.wait_cause, sentence), sentence))
+    }
 }
 
 /// Pushes, in [`ClusterStatus`].

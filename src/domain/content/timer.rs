@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::is_zero;
 use super::quotation::Reference;
 
-pub(crate) const NO_TIMER: &str = "there is no such timer; it has fired, or was cancelled";
 const TEXT_BYTES_MAX: usize = 16_000;
 /// From 2001 to 2099. So a time in seconds or microseconds is refused.
 const TIMES: std::ops::Range<u64> = 1_000_000_000_000..4_102_444_800_000;

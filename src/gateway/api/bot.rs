@@ -12,9 +12,9 @@ use super::seats::{Seat, Seats};
 use super::{ApiError, Facts, Server};
 use crate::domain::content::login::SignOn;
 use crate::domain::content::sites::Waiting;
-use crate::domain::content::{ErrorContent, Position, Welcome};
+use crate::domain::content::{Position, Welcome};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Index, Kind, Message, Secret, Token, TokenId};
+use crate::domain::{ErrorReply, Index, Kind, Message, Secret, Token, TokenId};
 use crate::network::{Batch, TCPConnection};
 
 /// How long a request waits for a seat, for its login, and for an answer. The server itself gives up after 5 s.
@@ -200,7 +200,7 @@ impl<'a> Client<'a> {
         let answer = self.inbox.0.lock().answer.take();
         match answer {
             Some(answer) if answer.kind() == Kind::Error => {
-                Err(content_of::<ErrorContent>(&answer)?.into())
+                Err(content_of::<ErrorReply>(&answer)?.into())
             }
             Some(answer) if answer.kind() == Kind::Site => {
                 // With a key, a repeat is safe, and gets the id in the end.

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::domain::content::ErrorContent;
+use crate::domain::{Cause, ErrorReply};
 use crate::gateway::web::response::Response;
 
 /// Why a request has failed.
 #[derive(Clone, Debug)]
-pub(super) struct ApiError(ErrorContent);
+pub(super) struct ApiError(ErrorReply);
 
 const TRY_AGAIN: &str = "Repeat the request, here or at another server. \
     A change may have been made: with an Idempotency-Key, a message is stored once.";
@@ -16,12 +16,7 @@ impl ApiError {
     pub(super) fn new(code: &str, reason: impl Into<String>) -> Self {
         let retryable =
             matches!(code, "NOT_READY" | "SESSION_ENDED" | "TOO_MANY_REQUESTS" | "STORAGE_FULL");
-        Self(ErrorContent {
-            code: code.into(),
-            reason: reason.into(),
-            retryable,
-            retry_after_s: None,
-        })
+        Self(ErrorReply::new(code, reason, retryable))
     }
 
     pub(super) fn invalid(reason: impl Into<String>) -> Self {
@@ -41,6 +36,10 @@ impl ApiError {
 
     pub(super) fn reason(&self) -> &str {
         &self.0.reason
+    }
+
+    pub(super) fn cause(&self) -> Cause {
+        self.0.cause()
     }
 
     /// For an error that can pass: the seconds after which to repeat the request.
@@ -94,7 +93,7 @@ impl ApiError {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let ErrorContent { code, reason, retryable, .. } = &self.0;
+        let ErrorReply { code, reason, retryable, .. } = &self.0;
         json!({ "code": code, "reason": reason, "remedy": self.meaning().1, "retryable": retryable })
     }
 
@@ -109,8 +108,8 @@ impl ApiError {
     }
 }
 
-impl From<ErrorContent> for ApiError {
-    fn from(error: ErrorContent) -> Self {
+impl From<ErrorReply> for ApiError {
+    fn from(mut error: ErrorReply) -> Self {
         match &*error.code {
             "WRONG_PASSWORD" | "PASSWORD_NEEDED" | "CHOOSE_PASSWORD" => Self::invalid_token(),
             // A visitor needs no membership.
@@ -118,13 +117,33 @@ impl From<ErrorContent> for ApiError {
                 Self::new("NOT_FOUND", "there is no such room, or this account may not enter it")
             }
             "SESSION_MOVED" | "SESSION_EXPIRED" | "HELLO_TIMEOUT" | "CLIENT_TIMEOUT" => {
-                Self(ErrorContent { code: "SESSION_ENDED".into(), retryable: true, ..error })
+                (error.code, error.retryable) = ("SESSION_ENDED".into(), true);
+                Self(error)
             }
             // Other clients would repeat it at once, at the next server.
-            "CHANGE_REFUSED" if error.reason.ends_with("try again later") => {
-                Self(ErrorContent { retryable: true, ..error })
+            "CHANGE_REFUSED" if error.cause() == Cause::SiteUnavailable => {
+                error.retryable = true;
+                Self(error)
             }
             _ => Self(error),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refused(reason: &str, cause: &str) -> ApiError {
+        let content = json!({ "code": "CHANGE_REFUSED", "reason": reason, "cause": cause });
+        serde_json::from_value::<ErrorReply>(content).unwrap().into()
+    }
+
+    #[test]
+    fn the_cause_makes_a_refusal_retryable_and_its_words_do_not() {
+        let unavailable = refused("any words", "site_unavailable");
+        assert_eq!((unavailable.status(), unavailable.retry_after()), (503, Some("1".into())));
+        let other = refused("try again later", "other");
+        assert_eq!((other.status(), other.retry_after()), (409, None));
     }
 }

@@ -7,9 +7,9 @@ use super::call::{Call, decoded, must_be_single, number_of};
 use super::mentions;
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React};
-use crate::domain::emoji::{UNKNOWN, as_reaction};
-use crate::domain::keyed_id::{KEY_IN_USE, KeyedId};
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::domain::emoji::as_reaction;
+use crate::domain::keyed_id::KeyedId;
+use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
 use crate::input::json::{BODY_VALUES_MAX, parse};
@@ -195,7 +195,7 @@ impl<'a> Change<'a> {
         };
         // The key of the first text is the one that version 0.4 stores, so a repeat is also recognised during an upgrade.
         match send(&[&path]) {
-            Err(error) if error.reason() == KEY_IN_USE => send(&[&path, text]),
+            Err(error) if error.cause() == Cause::KeyInUse => send(&[&path, text]),
             answer => answer,
         }?;
         Ok(Response::empty().into())
@@ -243,7 +243,7 @@ pub(super) fn react(
     let request = Message::of(Kind::React, "").in_room(bot.place(room)?);
     change
         .make(&mut bot, request.with_content(&react), "")
-        .map_err(|error| if error.reason().contains(UNKNOWN) { unknown() } else { error })
+        .map_err(|error| if error.cause() == Cause::UnknownEmoji { unknown() } else { error })
 }
 
 #[cfg(test)]

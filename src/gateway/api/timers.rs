@@ -8,8 +8,8 @@ use super::call::Call;
 use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json, view};
 use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::content::timer::{NO_TIMER, TimerList, TimerRequest};
-use crate::domain::{Kind, Message};
+use crate::domain::content::timer::{TimerList, TimerRequest};
+use crate::domain::{Cause, Kind, Message};
 
 fn request(content: &TimerRequest) -> Message {
     Message::of(Kind::Timer, "").with_content(content)
@@ -50,8 +50,9 @@ pub(super) fn set(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
 pub(super) fn cancel(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     Change::of(call)?
         .make(&mut call.bot()?, request(&TimerRequest::Cancel { id: id.into() }), "")
-        .map_err(|it| {
-            if it.reason().ends_with(NO_TIMER) { ApiError::new("NOT_FOUND", NO_TIMER) } else { it }
+        .map_err(|error| match error.cause() {
+            Cause::NoTimer => ApiError::new("NOT_FOUND", error.reason()),
+            _ => error,
         })
 }
 

@@ -10,9 +10,7 @@ use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
 use crate::domain::content::Deletion;
-use crate::domain::content::timer::NO_TIMER;
-use crate::domain::keyed_id::KEY_IN_USE;
-use crate::domain::{Index, Message, RequestError};
+use crate::domain::{Cause, Index, Message, Refusal, RequestError};
 use crate::input::quantity::size_text;
 
 /// The effect of an entry.
@@ -49,6 +47,9 @@ impl Effect {
 
 /// Why an entry was refused. It is made where the rule is checked, and [`to_error`](Self::to_error) has its words.
 /// Sites store and exchange the names of the variants.
+///
+/// Do not reword a denial that a CHAT can meet. A refused scheduled message returns to its owner with these words, so they become part
+/// of the replicated state, which must be equal on servers of different versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Denial {
@@ -62,9 +63,12 @@ pub(crate) enum Denial {
     TooManySessions,
     /// A right is lacking, for a reason that is not known here.
     NotAllowed,
-    /// A right is lacking. The text names the [cause](super::refusals), and who can help.
+    /// A right is lacking. The [text](super::refusals) names the right, and who can help.
     #[serde(rename = "not_allowed", skip_deserializing)]
     Forbidden(#[serde(skip)] &'static str),
+    /// The same, with a cause on which programs act.
+    #[serde(rename = "not_allowed", skip_deserializing)]
+    ForbiddenBecause(#[serde(skip)] (Cause, &'static str)),
     NoUser,
     NoAccount,
     AccountExists,
@@ -77,6 +81,9 @@ pub(crate) enum Denial {
     SignOn(#[serde(skip)] &'static str),
     /// The sites cannot do it, for this reason.
     Site(#[serde(skip)] &'static str),
+    /// The same, with a cause on which programs act.
+    #[serde(rename = "site", skip_deserializing)]
+    SiteBecause(#[serde(skip)] (Cause, &'static str)),
     /// It has waited for another site, where the rights have changed meanwhile.
     Overtaken,
 
@@ -112,9 +119,33 @@ pub(crate) enum Denial {
 }
 
 impl Denial {
-    /// The error for the request `id`. Its `entry` only supplies names.
+    /// The refusal of the request `id`. Its `entry` only supplies names.
+    pub(crate) fn to_error(self, id: &str, entry: &Message) -> Refusal {
+        self.released_error(id, entry).because(self.cause())
+    }
+
+    pub(crate) fn cause(self) -> Cause {
+        match self {
+            Self::ForbiddenBecause((cause, _)) | Self::SiteBecause((cause, _)) => cause,
+            Self::KeyInUse => Cause::KeyInUse,
+            Self::NoTimer => Cause::NoTimer,
+            _ => Cause::Other,
+        }
+    }
+
+    /// The words of a denial for a missing right or from the sites, which brings its own.
+    pub(crate) fn own_words(self) -> Option<&'static str> {
+        match self {
+            Self::Forbidden(words)
+            | Self::ForbiddenBecause((_, words))
+            | Self::Site(words)
+            | Self::SiteBecause((_, words)) => Some(words),
+            _ => None,
+        }
+    }
+
     #[expect(clippy::too_many_lines, reason = "one table, with a row for each denial")]
-    pub(crate) fn to_error(self, id: &str, entry: &Message) -> RequestError {
+    fn released_error(self, id: &str, entry: &Message) -> RequestError {
         use RequestError as E;
         let (message_id, room_id) = (id.to_string(), entry.room_id.clone());
         let target = || entry.content.parse::<Deletion>().unwrap_or_default().target;
@@ -132,7 +163,7 @@ impl Denial {
             Self::Moved => E::SessionMoved { node: String::new() },
             Self::NameInUse => no_change("another guest has this name"),
             Self::TooManySessions => no_change("the account has too many sessions"),
-            Self::NotAllowed => Self::UNEXPLAINED.to_error(id, entry),
+            Self::NotAllowed => Self::UNEXPLAINED.released_error(id, entry),
 
             Self::NoUser => {
                 E::UnknownUser { message_id, reason: "there is no user with this name".into() }
@@ -140,10 +171,12 @@ impl Denial {
             Self::NoAccount => no_change("there is no account with this name"),
             Self::AccountExists => no_change("there is an account with this name already"),
             Self::WrongCode => E::WrongPassword { message_id },
-            Self::SignOn(reason) | Self::Forbidden(reason) => {
+            Self::SignOn(reason)
+            | Self::Forbidden(reason)
+            | Self::ForbiddenBecause((_, reason)) => {
                 E::NotAllowed { message_id, reason: reason.into() }
             }
-            Self::Site(reason) => no_change(reason),
+            Self::Site(reason) | Self::SiteBecause((_, reason)) => no_change(reason),
             Self::Overtaken => no_change("another change came while this one waited"),
             Self::NoToken => no_change("the account has no such token"),
             Self::TooManyTokens => {
@@ -167,8 +200,8 @@ impl Denial {
             Self::NotFound => E::NotFound { message_id, target: target() },
             Self::NotYours => E::NotYours { message_id, target: target() },
             Self::NoMessage(index) => E::NotFound { message_id, target: index.to_string() },
-            Self::NotSender => Self::NO_SENDER.to_error(id, entry),
-            Self::KeyInUse => no_change(KEY_IN_USE),
+            Self::NotSender => Self::NO_SENDER.released_error(id, entry),
+            Self::KeyInUse => no_change("another message has this key"),
             Self::TooManyReactions => limit(format!(
                 "a message can have at most {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
             )),
@@ -177,7 +210,7 @@ impl Denial {
             Self::TooManyInvitations => no_change(&format!(
                 "at most {INVITATIONS_MAX} invitation links can be open; revoke one first"
             )),
-            Self::NoTimer => no_change(NO_TIMER),
+            Self::NoTimer => no_change("there is no such timer; it has fired, or was cancelled"),
             Self::TooManyTimers => no_change(&format!(
                 "you can have {TIMERS_MAX} timers, with {TIMER_BYTES_MAX} bytes in all"
             )),
@@ -206,5 +239,22 @@ pub(crate) fn noted(noted: Noted) -> Effect {
         Ok(true) => Effect::Noted,
         Ok(false) => Effect::Duplicate,
         Err(refusal) => Effect::Refused(refusal),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_does_not_change_what_sites_store_and_exchange() {
+        let json = |denial: Denial| serde_json::to_string(&denial).unwrap();
+        assert_eq!(json(Denial::ARCHIVED), "\"not_allowed\"");
+        assert_eq!(json(Denial::SiteBecause((Cause::SiteUnavailable, "words"))), "\"site\"");
+        assert_eq!(json(Denial::Site("words")), "\"site\"");
+        for denial in [Denial::KeyInUse, Denial::NoTimer] {
+            let received: Denial = serde_json::from_str(&json(denial)).unwrap();
+            assert_eq!(received.cause(), denial.cause());
+        }
     }
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
-use super::{Denial, ReplicatedStorage};
 use crate::domain::Index;
 use crate::domain::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread};
 use crate::domain::ids::partners;
@@ -67,8 +67,8 @@ impl<'a> Overview<'a> {
             moderates: partners(room_id).is_none() && self.0.moderates(session, room_id),
             ..self.outline(user, room_id)
         };
-        if let Err(Denial::Forbidden(why)) = self.0.rights().check_writing(session, user, room_id) {
-            room.no_writing = Some(why.into());
+        if let Err(denial) = self.0.rights().check_writing(session, user, room_id) {
+            room.no_writing = denial.own_words().map(Into::into);
         }
         room.only_describes = room.moderates && !self.0.rights().may_close(session, room_id);
         if let Some(Followed { since, favourite, unread_from, .. }) = followed {

@@ -2,7 +2,7 @@
 
 use super::Denial;
 use crate::domain::content::Role;
-use crate::domain::{Message, RequestError};
+use crate::domain::{Cause, Message, Refusal};
 
 impl Denial {
     pub(super) const NO_MEMBER: Self =
@@ -15,8 +15,10 @@ impl Denial {
     );
     pub(super) const NO_MODERATOR: Self =
         Self::Forbidden("only the room's moderators may do this; ask one of them, or an admin");
-    pub(super) const ARCHIVED: Self =
-        Self::Forbidden("this room is archived; a moderator or an admin can restore it");
+    pub(super) const ARCHIVED: Self = Self::ForbiddenBecause((
+        Cause::Archived,
+        "this room is archived; a moderator or an admin can restore it",
+    ));
     pub(super) const READ_ONLY: Self = Self::Forbidden(
         "this room is read-only; an account with the role moderator or admin can let you write",
     );
@@ -55,8 +57,8 @@ impl Denial {
         })
     }
 
-    /// The error for the request `msg`.
-    pub(crate) fn of(self, msg: &Message) -> RequestError {
+    /// The refusal of the request `msg`.
+    pub(crate) fn of(self, msg: &Message) -> Refusal {
         self.to_error(&msg.message_id, msg)
     }
 }

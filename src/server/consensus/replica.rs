@@ -16,7 +16,7 @@ use crate::domain::content::{
 };
 use crate::domain::raft_content::Configuration;
 use crate::domain::request_checks::parse;
-use crate::domain::{Address, ClusterId, Index, Kind, Message, NodeId};
+use crate::domain::{Address, Cause, ClusterId, Index, Kind, Message, NodeId};
 use crate::error::RequestError;
 use crate::server::ServerState;
 use crate::server::consensus::founding::{MembershipManager, names};
@@ -90,28 +90,32 @@ impl LogReplica {
     /// What this server waits for, in a sentence for the operator: servers to found the cluster, its own log, or a
     /// majority.
     pub(in crate::server) fn waits_for(&self) -> Option<String> {
+        self.obstacle().map(|(_, sentence)| sentence)
+    }
+
+    /// [`waits_for`](Self::waits_for), with its cause.
+    pub(in crate::server) fn obstacle(&self) -> Option<(Cause, String)> {
         let MembershipManager { node_id: me, links, .. } = &self.membership;
         if self.node.last() == 0 {
-            return Some(self.membership.waits_for());
+            return Some((Cause::Other, self.membership.waits_for()));
         }
         if self.is_removed() {
-            return Some(format!(
+            let sentence = format!(
                 "this server was removed from the cluster and takes no clients: stop it, or let it in again: roundtable \
                  member add {me}"
-            ));
+            );
+            return Some((Cause::Removed, sentence));
         }
         if self.node.leader().is_some() {
             return None;
         }
         if let Some(contradiction) = self.node.contradiction() {
-            return Some(contradiction);
+            return Some((Cause::LogsContradict, contradiction));
         }
         if self.is_wiped(me) {
-            return Some(
-                "this server is a voter that lost its log: it neither votes nor counts for a majority until it has fetched the log \
-                 from a leader"
-                    .into(),
-            );
+            let sentence = "this server is a voter that lost its log: it neither votes nor counts for a majority until it has fetched the log \
+                 from a leader";
+            return Some((Cause::Other, sentence.into()));
         }
         let counts = |id: &&NodeId| (*id == me || links.contains(*id)) && !self.is_wiped(id);
         let voters = self.node.configuration().voters.keys();
@@ -119,11 +123,12 @@ impl LogReplica {
         let all = here.len() + away.len();
         let majority = majority_of(all);
         (here.len() < majority).then(|| {
-            format!(
+            let sentence = format!(
                 "no majority: {} of {all} voters can be reached, {majority} are needed; missing: {}",
                 here.len(),
                 names(away)
-            )
+            );
+            (Cause::NoMajority, sentence)
         })
     }
 

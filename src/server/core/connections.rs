@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Kind, Message, NodeId, RequestError, VectorClock};
+use crate::domain::{Kind, Message, NodeId, Refusal, RequestError, VectorClock};
 use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
@@ -189,15 +189,15 @@ impl Core {
             }
             Err(Blocked::RefuseBecause(error, reason)) => {
                 conn.waiting = None;
-                return self.refuse_as(id, &error, [error.code(), &reason], step);
+                return self.refuse_as(id, &Refusal::from(&error), [error.code(), &reason], step);
             }
             Err(Blocked::RefuseAs(error, words)) => {
                 conn.waiting = None;
-                return self.refuse_as(id, &error, *words, step);
+                return self.refuse_as(id, &error.into(), *words, step);
             }
-            Err(Blocked::Refuse(error)) => {
+            Err(Blocked::Refuse(refusal)) => {
                 conn.waiting = None;
-                return self.refuse(id, &error, step);
+                return self.refuse(id, refusal, step);
             }
             Err(Blocked::Wait(error @ RequestError::NameInUse { .. })) => {
                 (error, NAME_WAIT_MAX, true)
@@ -221,21 +221,28 @@ impl Core {
         Flow::Wait
     }
 
-    /// Sends `error` to `conn`, and closes the connection if the error requires it. The error may be about an earlier request than the one
+    /// Sends `refusal` to `conn`, and closes the connection if its error requires it. The error may be about an earlier request than the one
     /// that waits.
-    pub(crate) fn refuse(&mut self, conn: ConnId, error: &RequestError, step: &Step) -> Flow {
-        self.refuse_as(conn, error, [error.code(), &error.to_string()], step)
+    pub(crate) fn refuse(
+        &mut self,
+        conn: ConnId,
+        refusal: impl Into<Refusal>,
+        step: &Step,
+    ) -> Flow {
+        let refusal = refusal.into();
+        self.refuse_as(conn, &refusal, [refusal.error.code(), &refusal.to_string()], step)
     }
 
     fn refuse_as(
         &mut self,
         conn: ConnId,
-        error: &RequestError,
+        refusal: &Refusal,
         [code, reason]: [&str; 2],
         step: &Step,
     ) -> Flow {
         let Some(known) = self.conns.get_mut(&conn) else { return Flow::Close };
         let (addr, is_stranger) = (known.addr, known.role == Role::New);
+        let error = &refusal.error;
         if *error == RequestError::KeyNeeded {
             self.key_faults.tell(error, &addr, step.now);
         } else {
@@ -252,7 +259,7 @@ impl Core {
         }
         step.cm.send_to_conn(
             conn,
-            &error.in_words(code, reason.into(), self.server_id.as_str()).to_frame(),
+            &refusal.in_words(code, reason.into(), self.server_id.as_str()).to_frame(),
         );
         self.charge(conn, REQUEST_WORK, step);
         if !error.closes() {

@@ -7,7 +7,7 @@
 
 use crate::domain::ClusterId;
 use crate::domain::content::operation::{
-    BackupStatus, BucketStatus, DiskStatus, NO_PLACE, Operation, Order, Ownership, Progress, Task,
+    BackupStatus, BucketStatus, DiskStatus, Operation, Order, Ownership, Progress, Skip, Task,
 };
 use crate::objects::Stores;
 
@@ -47,7 +47,7 @@ impl Jobs {
             Task::Reach { .. } => true,
         };
         if !has_place {
-            return Progress::Skipped(NO_PLACE.into());
+            return Progress::Skipped(Skip::no_place());
         }
         if self.orders.len() >= ORDERS_MAX {
             let ended = self.orders.iter().position(|(_, progress)| *progress != Progress::Working);
@@ -111,7 +111,7 @@ mod tests {
         let backup = Task::BackUp { accepts_loss: false };
         for task in [backup, Task::TryWriting, Task::TakeOver { from: None }] {
             let progress = jobs.submit(Order { id: 1, task }, &Stores::default());
-            assert_eq!(progress, Progress::Skipped(NO_PLACE.into()));
+            assert_eq!(progress, Progress::Skipped(Skip::no_place()));
         }
         assert_eq!(jobs.next_order(|_| true), None);
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::domain::{Chat, Message, NodeId, RequestError};
+use crate::domain::{Chat, Message, NodeId, Refusal, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -78,7 +78,7 @@ pub(crate) enum Blocked {
     /// It has to wait for a specific answer, which resumes the connection, but no longer than the duration.
     WaitForAnswer(RequestError, Duration),
     /// It is refused.
-    Refuse(RequestError),
+    Refuse(Refusal),
     /// It is refused, with a reason that the error cannot hold.
     RefuseBecause(RequestError, String),
     /// It is refused like the error, but with this code and reason: the released errors cannot grow.
@@ -87,7 +87,13 @@ pub(crate) enum Blocked {
 
 impl From<RequestError> for Blocked {
     fn from(error: RequestError) -> Self {
-        Self::Refuse(error)
+        Self::Refuse(error.into())
+    }
+}
+
+impl From<Refusal> for Blocked {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refuse(refusal)
     }
 }
 

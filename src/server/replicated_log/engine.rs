@@ -19,7 +19,7 @@ use crate::domain::content::{
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::parse;
-use crate::domain::{Kind, NodeId, RequestError};
+use crate::domain::{Cause, Kind, NodeId, RequestError};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
@@ -330,7 +330,10 @@ impl Engine for LogEngine {
 
     fn describe(&self, core: &Core, status: &mut ClusterStatus) {
         status.storage = Some(Overview(&self.storage).storage_status());
-        status.order = Some(OrderStatus { waits_for: self.waits_for(), ..self.log.status() });
+        let waits_for = self.waits_for();
+        let cause = self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause);
+        status.wait_cause = waits_for.is_some().then_some(cause);
+        status.order = Some(OrderStatus { waits_for, ..self.log.status() });
         status.operation.team = self.storage.people.team_name().into();
         status.logins = Some(self.logins.status());
         status.sign_on = self.services.sign_on.status(core);

@@ -13,8 +13,8 @@ impl ServerNode {
         if !(request.is_trusted(core) && (core.config.key.is_some() || is_local)) {
             return Err(RequestError::KeyNeeded.into());
         }
-        let progress = Some(self.core.jobs.submit(order, &self.core.settings.stores));
-        request.reply(&self.core, &Ordered { progress });
+        let progress = self.core.jobs.submit(order, &self.core.settings.stores);
+        request.reply(&self.core, &Ordered::new(progress));
         Ok(())
     }
 }

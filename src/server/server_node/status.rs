@@ -206,6 +206,7 @@ impl ServerNode {
                 .certificate_expires()
                 .and_then(|expires| u64::try_from(expires.as_millis()).ok()),
             not_ready: self.takes_no_clients(step),
+            wait_cause: None,
             limits: self.limits(step),
             operation: self.operation(),
             missing_files: 0,

@@ -1,7 +1,7 @@
 //! MEMBER: operators can ask any server, the leader adds and removes servers, and a removed server knows it.
 
-use crate::domain::content::{ErrorContent, MemberContent, MemberList, MemberRole};
-use crate::domain::{Kind, Message, NodeId};
+use crate::domain::content::{MemberContent, MemberList, MemberRole};
+use crate::domain::{Cause, ErrorReply, Kind, Message, NodeId};
 use crate::server::test_cluster::{End, TestCluster, config, got};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -75,7 +75,7 @@ fn list(cluster: &mut TestCluster, id: &str) -> MemberList {
     list_of(&ask(cluster, id, &MemberContent::List, 0).expect("an answer"))
 }
 
-fn refusal(cluster: &mut TestCluster, id: &str, request: &MemberContent) -> ErrorContent {
+fn refusal(cluster: &mut TestCluster, id: &str, request: &MemberContent) -> ErrorReply {
     ask(cluster, id, request, 6000).expect("an answer").content.parse().expect("an error")
 }
 
@@ -132,6 +132,8 @@ fn a_learner_is_added_through_any_server() {
         format!("no majority: 2 of 4 voters can be reached, 3 are needed; missing: {missing}");
     assert_eq!(waits_for(&mut cluster, "n4"), expected);
     assert_eq!(waits_for(&mut cluster, &leader), expected);
+    let status = cluster.step(&"n4".into(), |node, step| node.status_for_operator("", step));
+    assert_eq!(status.wait_cause, Some(Cause::NoMajority));
 }
 
 #[test]
@@ -139,7 +141,7 @@ fn a_server_that_nobody_knows_is_refused_or_dialled() {
     let mut cluster = three("raft");
     let (asked, leader) = (follower(&cluster), leader(&cluster));
     let refused = refusal(&mut cluster, &asked, &add("n4"));
-    assert!(!refused.retryable);
+    assert_eq!((refused.retryable, refused.cause()), (false, Cause::NotConnected));
     assert_eq!(
         refused.reason,
         format!(
@@ -154,7 +156,7 @@ fn a_server_that_nobody_knows_is_refused_or_dialled() {
     cluster.advance(500);
     let request = MemberContent::Add { id: "n4".into(), address: Some("n4:1".into()) };
     let answer = ask(&mut cluster, &asked, &request, 0).expect("an answer");
-    let refused: ErrorContent = answer.content.parse().expect("an error");
+    let refused: ErrorReply = answer.content.parse().expect("an error");
     assert!(refused.retryable && refused.reason.contains("n4:1 is dialled now"), "{refused:?}");
     cluster.advance(1000);
     assert_eq!(ask(&mut cluster, &asked, &request, 0).expect("an answer").kind(), Kind::Member);
@@ -255,8 +257,9 @@ fn a_leader_that_dies_with_the_question_is_not_waited_for() {
     cluster.advance(4000);
     let mut told = cluster.take(&operator);
     told.retain(|msg| msg.kind() != Kind::Heartbeat);
-    let refused: ErrorContent = told[0].content.parse().unwrap();
+    let refused: ErrorReply = told[0].content.parse().unwrap();
     assert_eq!((refused.code.as_str(), refused.retryable), ("CHANGE_REFUSED", true));
+    assert_eq!(refused.cause(), Cause::Unanswered);
     assert!(refused.reason.starts_with("the leader changed"), "{}", refused.reason);
     assert_eq!(voters(&list(&mut cluster, &asked)), IDS);
 }

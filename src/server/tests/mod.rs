@@ -6,6 +6,7 @@ mod clients;
 mod contradictions;
 mod features;
 mod first_message;
+mod fixed_words;
 mod founding;
 mod history;
 mod keys;

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::Method;
 use super::failure::{Failure, Outcome};
 use crate::domain::content::{Edit, React, Update};
-use crate::domain::emoji::{UNKNOWN, as_reaction};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::emoji::as_reaction;
+use crate::domain::{Cause, Index, Kind, Message};
 use crate::gateway::api::bot::Bot;
 use crate::gateway::api::messages::content;
 use crate::slack_text::emoji;
@@ -112,9 +112,8 @@ pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {
     }
     let request =
         Message::of(Kind::React, "").in_room(room).with_content(&React { index, emoji, remove });
-    method
-        .bot
-        .ask(request)
-        .map_err(|error| if error.reason().contains(UNKNOWN) { unknown() } else { error.into() })?;
+    method.bot.ask(request).map_err(|error| {
+        if error.cause() == Cause::UnknownEmoji { unknown() } else { error.into() }
+    })?;
     Ok(json!({}))
 }

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::domain::Cause;
 use crate::gateway::api::{ApiError, json};
 use crate::gateway::web::response::Response;
 
@@ -58,7 +59,7 @@ impl From<ApiError> for Failure {
             ("UNKNOWN_USER", _) => "user_not_found",
             ("NOT_FOUND" | "INVALID_NAME", _) => "channel_not_found",
             ("TOO_LARGE", _) => "msg_too_long",
-            (_, 403) if error.reason().contains("archived") => "is_archived",
+            (_, 403) if error.cause() == Cause::Archived => "is_archived",
             (_, 403 | 409) => "restricted_action",
             _ => "invalid_arguments",
         };

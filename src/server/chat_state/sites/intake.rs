@@ -134,9 +134,9 @@ impl ReplicatedStorage {
         match effect {
             Effect::Stored => self.mirror().note_written(&entry.room_id, written_ms),
             // The sender has lost the right since its site has checked it.
-            Effect::Refused(Denial::NotAllowed | Denial::Forbidden(_))
-                if is_firm && let Some(withdrawal) = Withdrawal::of(entry) =>
-            {
+            Effect::Refused(
+                Denial::NotAllowed | Denial::Forbidden(_) | Denial::ForbiddenBecause(_),
+            ) if is_firm && let Some(withdrawal) = Withdrawal::of(entry) => {
                 self.trail.act_as(&self.people, user);
                 let enforced = withdrawal.enforce(&mut self.edit_people(), &subject.name);
                 self.publisher().publish_subject(subject, Some(entry));

@@ -16,13 +16,16 @@ use super::parcel::Parcel;
 use super::standing::Standing;
 use super::views::Publisher;
 use super::{Notice, Sites};
-use crate::domain::Kind;
 use crate::domain::content::audit;
+use crate::domain::{Cause, Kind};
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 
-pub(super) const MOVING: Denial = Denial::Site("this is moving to another site; try again later");
+pub(super) const MOVING: Denial = Denial::SiteBecause((
+    Cause::SiteUnavailable,
+    "this is moving to another site; try again later",
+));
 
 /// Where a subject stands on its way between homes. Any site may write it, and the greater one wins.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

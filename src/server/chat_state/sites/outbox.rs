@@ -21,7 +21,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Entry, Kind, Message};
+use crate::domain::{Cause, Entry, Kind, Message};
 use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
@@ -223,9 +223,10 @@ impl ReplicatedStorage {
             || outbox.queues.get(&subject).is_some_and(|it| it.len() >= QUEUED_MAX);
         // Messages leave no withdrawal without room.
         if if is_firm { outbox.firm.len() >= QUEUED_MAX } else { is_full } {
-            return Effect::Refused(Denial::Site(
+            return Effect::Refused(Denial::SiteBecause((
+                Cause::SiteUnavailable,
                 "too much waits for another site; try again later",
-            ));
+            )));
         }
         outbox.bytes += size_of_waiting(entry);
         outbox.queues.entry(subject.clone()).or_default().insert(number, (waiting, seen));

@@ -15,7 +15,7 @@ use crate::domain::content::{
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::raft_content::Erase;
-use crate::domain::{Entry, Index, Kind, Message};
+use crate::domain::{Cause, Entry, Index, Kind, Message};
 use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
@@ -94,19 +94,22 @@ impl Sites {
             subject.class != Class::Room
                 || directory.is_held_by(&Class::Rows.of(&subject.name), &directory.own)
         };
-        let reason = match sites.standing {
-            Standing::Restored | Standing::Removed => sites.standing.meaning(),
-            _ if home != present && !is_stored() => "the site of this room was removed",
+        let unavailable = |reason| Denial::SiteBecause((Cause::SiteUnavailable, reason));
+        let denial = match sites.standing {
+            Standing::Restored | Standing::Removed => Denial::Site(sites.standing.meaning()),
+            _ if home != present && !is_stored() => {
+                Denial::Site("the site of this room was removed")
+            }
             _ if !sites.unreachable.contains_key(present.unwrap_or_else(|| directory.first())) => {
                 return None;
             }
-            _ if home.is_none() => {
-                "a new name needs the first site, which cannot be reached now; try again later"
-            }
+            _ if home.is_none() => unavailable(
+                "a new name needs the first site, which cannot be reached now; try again later",
+            ),
             _ if may_wait => return None,
-            _ => "the site that decides this cannot be reached now; try again later",
+            _ => unavailable("the site that decides this cannot be reached now; try again later"),
         };
-        Some(Denial::Site(reason))
+        Some(denial)
     }
 }
 
@@ -255,7 +258,10 @@ impl Router<'_> {
             TeamChange::Group { .. } | TeamChange::Meeting { .. }
                 if !self.0.sites.has_rules(V0_5) =>
             {
-                Route::Refused(Denial::Site("this needs version 0.5 at all sites"))
+                Route::Refused(Denial::SiteBecause((
+                    Cause::NeedsUpgrade,
+                    "this needs version 0.5 at all sites",
+                )))
             }
             _ if change.is_for_all() => Route::Home(Class::Team.of("")),
             _ => Route::Local,

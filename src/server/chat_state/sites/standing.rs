@@ -20,7 +20,7 @@ use super::{Notice, moves};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit;
 use crate::domain::ids::partners;
-use crate::domain::{ClusterId, Index, Kind};
+use crate::domain::{Cause, ClusterId, Index, Kind};
 
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
@@ -31,7 +31,7 @@ pub(crate) use crate::domain::content::sites::Standing;
 /// The most sites of a chat, with the removed ones.
 const SITES_MAX: usize = 1000;
 const RESUMED: &str = "resumed the links after a restore";
-pub(crate) const STILL_HEARD: &str = "that site is still heard, here or through another site; remove it without --lost, which loses nothing";
+const STILL_HEARD: &str = "that site is still heard, here or through another site; remove it without --lost, which loses nothing";
 
 /// The record of a site.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -289,7 +289,7 @@ impl ReplicatedStorage {
         self.sites.directory.site(name).ok_or(Denial::Site("there is no site with this name"))?;
         if is_lost && self.sites.has_rules(V0_5) && !self.sites.unreachable.contains_key(name) {
             self.sites.untold.doubted.push(name.into());
-            return Err(Denial::Site(STILL_HEARD));
+            return Err(Denial::SiteBecause((Cause::SiteStillHeard, STILL_HEARD)));
         }
         if self.sites.directory.first() == name {
             self.move_home(&Class::Team.of(""), own.clone());

@@ -18,7 +18,7 @@ use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, P
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
-use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
+use crate::domain::{Cause, Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::AccountEntry;
@@ -149,7 +149,8 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     }
     let message_id = entry.message_id.clone();
     if *applied == Effect::Nothing {
-        core.refuse(*conn, &RequestError::NotReady { message_id, reason: OUTDATED.into() }, step);
+        let error = RequestError::NotReady { message_id, reason: OUTDATED.into() };
+        core.refuse(*conn, error.because(Cause::Outdated), step);
     } else {
         let done = Message::of(entry.kind(), core.server_id.as_str()).with_id(message_id);
         step.cm.send_to_conn(*conn, &done.with_content(&AccountContent::Done).to_frame());
@@ -239,10 +240,10 @@ fn check_webhook(
     msg: &Message,
     change: &AccountContent,
     webhook: &Webhook,
-) -> Result<(), RequestError> {
+) -> Handled {
     must_all_run(STORE_SINCE, storage, log, msg)?;
     let AccountContent::Token { name, token } = change.clone() else {
-        return Err(invalid(msg, "a webhook can only be given with a new token"));
+        return Err(invalid(msg, "a webhook can only be given with a new token").into());
     };
     match storage.account(&name) {
         Some(account) if account.takes_webhooks() => {}
@@ -250,7 +251,7 @@ fn check_webhook(
             let reason = format!(
                 "the account {name} is already used for something else; choose another name"
             );
-            return Err(invalid(msg, &reason));
+            return Err(invalid(msg, &reason).into());
         }
         None => {
             let (name, login) = (name.clone(), NewLogin::Invitation(token));
@@ -264,7 +265,7 @@ fn check_webhook(
         }
     }
     let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
-    check_change(storage, log, core, msg, &AccountContent::Access { room, change })
+    Ok(check_change(storage, log, core, msg, &AccountContent::Access { room, change })?)
 }
 
 fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request, after: &str) {

@@ -8,7 +8,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
+use crate::domain::{Chat, ChatText, Content, Kind, Message, Refusal, RequestError};
 use crate::server::chat_state::Effect;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
@@ -48,7 +48,7 @@ impl LogEngine {
     }
 
     /// Refuses `msg`, which has a quotation, unless all servers can store that.
-    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), RequestError> {
+    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), Refusal> {
         if self.takes_quotations() {
             return Ok(());
         }
@@ -129,7 +129,7 @@ fn has_stored_key(
     log: &LogReplica,
     msg: &Message,
     step: &Step,
-) -> Result<bool, RequestError> {
+) -> Result<bool, Refusal> {
     if KeyedId::parse(&msg.message_id).is_none() {
         return Ok(false);
     }

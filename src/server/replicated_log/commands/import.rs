@@ -89,13 +89,13 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         entry.message_id.split_once('.').map_or((&*entry.message_id, true), |it| (it.0, false));
     if let Some(refusal) = applied.refusal() {
         let reason = match refusal {
-            Denial::Site(reason) | Denial::Forbidden(reason) => reason,
             Denial::NameInUse => "a name was taken during the import",
             Denial::NoAccount => "an account was removed during the import",
-            _ => "a room, an earlier message or a file is missing",
+            _ => refusal.own_words().unwrap_or("a room, an earlier message or a file is missing"),
         };
         let (message_id, reason) = (id.into(), reason.into());
-        core.refuse(*conn, &RequestError::ChangeRefused { message_id, reason, later: false }, step);
+        let error = RequestError::ChangeRefused { message_id, reason, later: false };
+        core.refuse(*conn, error.because(refusal.cause()), step);
     } else if is_last {
         let reserved = matches!(item_of(entry), Some(ImportItem::File(..)))
             .then(|| engine.storage.files.reserved_by(entry));

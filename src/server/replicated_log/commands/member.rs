@@ -11,11 +11,13 @@
 //! server has to remember an operator, and a change continues if the leader changes.
 
 use super::LogEngine;
+use serde::{Deserialize, Serialize};
+
 use crate::domain::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Address, Kind, Message, NodeId, RequestError};
+use crate::domain::{Address, Cause, Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
 use crate::server::consensus::{LogReplica, MemberView};
@@ -31,7 +33,29 @@ use crate::server::step::Step;
 #[derive(Clone, Debug)]
 pub(crate) struct PassedOn {
     leader: NodeId,
-    answer: Option<MemberContent>,
+    answer: Option<MemberAnswer>,
+}
+
+/// The leader's answer. The released content has no field for the cause of a refusal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct MemberAnswer {
+    #[serde(flatten)]
+    content: MemberContent,
+    /// Absent from a list, and from the refusals of older servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause>,
+}
+
+impl MemberAnswer {
+    /// A refusal that waiting does not change.
+    fn refusal(cause: Cause, reason: String) -> Self {
+        Self { content: MemberContent::Refused { reason, retryable: false }, cause: Some(cause) }
+    }
+
+    /// A refusal after which the same request can succeed.
+    fn retryable(cause: Cause, reason: String) -> Self {
+        Self { content: MemberContent::Refused { reason, retryable: true }, cause: Some(cause) }
+    }
 }
 
 impl Core {
@@ -42,7 +66,7 @@ impl Core {
         id: &NodeId,
         address: Option<&Address>,
         step: &Step,
-    ) -> Result<String, MemberContent> {
+    ) -> Result<String, MemberAnswer> {
         if *id == self.server_id {
             return Ok(self.config.disk_id.clone());
         }
@@ -52,25 +76,28 @@ impl Core {
             (Some(disk), address) => match info.map(|info| &info.address) {
                 Some(known) if address.is_some_and(|said| said != known) => {
                     let said = address.unwrap_or(known);
-                    Err(no(format!("{id} is at {known}, not at {said}; leave the address out")))
+                    let reason =
+                        format!("{id} is at {known}, not at {said}; leave the address out");
+                    Err(MemberAnswer::refusal(Cause::Other, reason))
                 }
                 _ => Ok(disk),
             },
             (None, Some(address)) => {
                 self.cluster.dials.try_out(address, step.now);
                 self.dial_servers(step);
-                Err(MemberContent::Refused {
-                    reason: format!(
-                        "{id} is not connected; {address} is dialled now: check that {id} runs there, with the same --cluster and --design, and repeat the command"
-                    ),
-                    retryable: true,
-                })
+                let reason = format!(
+                    "{id} is not connected; {address} is dialled now: check that {id} runs there, with the same --cluster and --design, and repeat the command"
+                );
+                Err(MemberAnswer::retryable(Cause::NotConnected, reason))
             }
-            (None, None) => Err(no(format!(
-                "{id} is not connected to the leader {}: start it with --peers {}, or name its address: member add {id} \
-                 HOST:PORT",
-                self.server_id, self.config.address
-            ))),
+            (None, None) => {
+                let reason = format!(
+                    "{id} is not connected to the leader {}: start it with --peers {}, or name its address: member add {id} \
+                     HOST:PORT",
+                    self.server_id, self.config.address
+                );
+                Err(MemberAnswer::refusal(Cause::NotConnected, reason))
+            }
         }
     }
 
@@ -125,11 +152,13 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
     };
     engine.passed_on.remove(&conn);
-    if let MemberContent::Refused { reason, retryable: later } = answer {
-        let message_id = msg.message_id.clone();
-        return Err(RequestError::ChangeRefused { message_id, reason, later }.into());
+    if let MemberContent::Refused { reason, retryable: later } = answer.content {
+        let (message_id, cause) = (msg.message_id.clone(), Cause::received(answer.cause, &reason));
+        return Err(RequestError::ChangeRefused { message_id, reason, later }
+            .because(cause)
+            .into());
     }
-    request.reply(core, &answer);
+    request.reply(core, &answer.content);
     core.charge(conn, REQUEST_WORK, step);
     Ok(())
 }
@@ -147,7 +176,7 @@ impl LogEngine {
             let Ok(conn) = msg.message_id.parse().map(ConnId) else { return Ok(()) };
             let asked = self.passed_on.get_mut(&conn);
             if let Some(asked) = asked.filter(|asked| asked.leader == *from) {
-                asked.answer = Some(content);
+                asked.answer = Some(parse(msg)?);
                 step.cm.resume(conn);
             }
             return Ok(());
@@ -168,14 +197,14 @@ impl LogEngine {
         asked: &MemberContent,
         msg: &Message,
         step: &Step,
-    ) -> MemberContent {
+    ) -> MemberAnswer {
         if let Some(Position::Sequence(known)) = msg.position
             && self.log.has_changed_members_after(known)
         {
-            return MemberContent::Refused { reason: OUTDATED.into(), retryable: true };
+            return MemberAnswer::retryable(Cause::Outdated, OUTDATED.into());
         }
         let before = self.log.last();
-        let answer = self.do_member_request(core, asked, step);
+        let answer = self.change_members(core, asked, step);
         if self.log.last() > before {
             super::audit::note_members(self, asked, step);
         }
@@ -189,6 +218,15 @@ impl LogEngine {
         asked: &MemberContent,
         step: &Step,
     ) -> MemberContent {
+        self.change_members(core, asked, step).content
+    }
+
+    fn change_members(
+        &mut self,
+        core: &mut Core,
+        asked: &MemberContent,
+        step: &Step,
+    ) -> MemberAnswer {
         let mut change = || {
             if let MemberContent::Add { id, address } = asked {
                 let disk = core.disk_to_add(id, address.as_ref(), step)?;
@@ -202,7 +240,10 @@ impl LogEngine {
             }
             Ok(())
         };
-        change().err().unwrap_or_else(|| MemberContent::Listed(member_list(&self.log, core)))
+        change().err().unwrap_or_else(|| MemberAnswer {
+            content: MemberContent::Listed(member_list(&self.log, core)),
+            cause: None,
+        })
     }
 
     /// Returns the leader's answer, or sends it the request. If the leader changes, a list is requested again. A change
@@ -213,7 +254,7 @@ impl LogEngine {
         leader: &NodeId,
         asked: &MemberContent,
         me: &NodeId,
-    ) -> Option<MemberContent> {
+    ) -> Option<MemberAnswer> {
         let Request { conn, msg, step, .. } = request;
         let former = self.passed_on.get(&conn);
         if let Some(answer) = former.and_then(|passed_on| passed_on.answer.clone()) {
@@ -223,7 +264,7 @@ impl LogEngine {
             return None;
         }
         if former.is_some() && *asked != MemberContent::List {
-            return Some(MemberContent::Refused { reason: UNANSWERED.into(), retryable: true });
+            return Some(MemberAnswer::retryable(Cause::Unanswered, UNANSWERED.into()));
         }
         self.passed_on.insert(conn, PassedOn { leader: leader.clone(), answer: None });
         let request = Message::of(Kind::Member, me.as_str()).with_id(conn.0.to_string());
@@ -300,11 +341,7 @@ fn member_list(log: &LogReplica, core: &Core) -> MemberList {
 }
 
 /// A refusal of the log, in words for an operator.
-fn refused(why: ChangeRefused) -> MemberContent {
-    MemberContent::Refused { reason: why.to_string(), retryable: why.passes() }
-}
-
-/// A refusal that waiting does not change.
-fn no(reason: String) -> MemberContent {
-    MemberContent::Refused { reason, retryable: false }
+fn refused(why: ChangeRefused) -> MemberAnswer {
+    let content = MemberContent::Refused { reason: why.to_string(), retryable: why.passes() };
+    MemberAnswer { content, cause: Some(Cause::Other) }
 }

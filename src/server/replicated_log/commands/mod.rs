@@ -16,7 +16,7 @@ use super::{LogEngine, queries};
 use crate::domain::content::{Release, Role};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Entry, Kind, Message, RequestError};
+use crate::domain::{Cause, Entry, Kind, Message, Refusal, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
@@ -243,19 +243,21 @@ pub(super) fn must_all_run(
     storage: &ReplicatedStorage,
     log: &LogReplica,
     msg: &Message,
-) -> Result<(), RequestError> {
+) -> Result<(), Refusal> {
     let is_in_use = since <= STORE_SINCE && storage.now.has_rules(V0_3);
     let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
         return Ok(());
     };
-    Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
+    let message_id = msg.message_id.clone();
+    Err(RequestError::ChangeRefused { message_id, reason, later: false }
+        .because(Cause::NeedsUpgrade))
 }
 
 /// Refuses `request` unless its client has logged in to an account.
 pub(super) fn must_have_account(
     storage: &ReplicatedStorage,
     request: Request,
-) -> Result<(), RequestError> {
+) -> Result<(), Refusal> {
     if storage.is_logged_in(request.session, request.user) {
         return Ok(());
     }

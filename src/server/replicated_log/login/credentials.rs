@@ -6,7 +6,7 @@ use crate::domain::content::ClientJoin;
 use crate::domain::content::login::Passwords;
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::{Message, RequestError, Token, TokenId};
+use crate::domain::{Message, Refusal, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -74,22 +74,24 @@ pub(super) fn passwords_of<'a>(
     msg: &Message,
     join: &'a ClientJoin,
     is_invited: bool,
-) -> Result<(&'a str, Option<&'a str>), RequestError> {
+) -> Result<(&'a str, Option<&'a str>), Refusal> {
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
     if let Some(fault) = chosen.and_then(password_fault) {
-        return Err(invalid(msg, &fault));
+        return Err(invalid(msg, &fault).into());
     }
     let (password, new_password) = match chosen {
         None if is_invited => {
-            return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() });
+            return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() }.into());
         }
         Some(chosen) if is_invited => (chosen, None),
         Some(_) => must_all_run(STORE_SINCE, storage, log, msg).map(|()| (given, chosen))?,
         None => (given, None),
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
-        return Err(invalid(msg, &format!("a password has at most {PASSWORD_BYTES_MAX} bytes")));
+        return Err(
+            invalid(msg, &format!("a password has at most {PASSWORD_BYTES_MAX} bytes")).into()
+        );
     }
     Ok((password, new_password))
 }

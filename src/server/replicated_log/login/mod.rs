@@ -162,7 +162,7 @@ impl Logins {
         core: &Core,
         request: Request,
         join: &ClientJoin,
-    ) -> Result<(), RequestError> {
+    ) -> Handled {
         let Request { conn, user, msg, step, .. } = request;
         // What the client has typed: the user name or an address.
         let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
@@ -171,7 +171,7 @@ impl Logins {
         if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
             // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
             self.wrong += 1;
-            return Err(RequestError::WrongPassword { message_id });
+            return Err(RequestError::WrongPassword { message_id }.into());
         }
         let (password, new_password) = passwords_of(storage, log, msg, join, invitation.is_some())?;
         let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
@@ -185,7 +185,7 @@ impl Logins {
             && let Some(pause) = logins.guesses.pause(source, name, step.now)
         {
             let reason = "too many wrong passwords came from your address";
-            return Err(logins.refuse(msg, reason, pause));
+            return Err(logins.refuse(msg, reason, pause).into());
         }
         let verifier = match invitation {
             None => storage.account(user).and_then(Account::password).map(String::from),
@@ -216,8 +216,8 @@ impl Logins {
             step.cm.resume(displaced);
         }
         if !is_taken {
-            let reason = "too many logins from your address wait already";
-            return Err(logins.refuse(msg, reason, TRY_AGAIN));
+            let reason = "too many logins from your address are queued";
+            return Err(logins.refuse(msg, reason, TRY_AGAIN).into());
         }
         logins.set(conn, Login::Hashing(source));
         Ok(())

@@ -35,7 +35,7 @@ impl Answer {
             // The session cannot resume; its client begins a new one under the same name.
             core.session_left(self.session(), step);
         }
-        core.refuse(self.conn, &refusal.to_error(message_id, &self.entry), step);
+        core.refuse(self.conn, refusal.to_error(message_id, &self.entry), step);
         true
     }
 }

@@ -1,11 +1,11 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
-use crate::domain::RequestError;
 use crate::domain::content::bots::MomentRequest;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{invalid, parse};
+use crate::domain::{Refusal, RequestError};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::is_used;
@@ -127,7 +127,7 @@ pub(crate) fn must_be_no_title(
     core: &Core,
     Request { session, msg, .. }: Request,
     room_id: &str,
-) -> Result<(), RequestError> {
+) -> Result<(), Refusal> {
     if exists(engine, core, room_id) {
         return Ok(());
     }
@@ -135,7 +135,7 @@ pub(crate) fn must_be_no_title(
         None => Ok(()),
         Some(id) if engine.may_know(core, reader(session), id) => {
             let reason = format!("this is or was the title of the room {id}; use that name here");
-            Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason })
+            Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into())
         }
         Some(_) => Err(Denial::NO_READER.of(msg)),
     }

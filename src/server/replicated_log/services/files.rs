@@ -121,7 +121,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         return;
     }
     let Some(Waiting { shared, .. }) = engine.storage.files.reserved_by(entry) else {
-        core.refuse(answer.conn, &Denial::NoFile.to_error(&entry.message_id, entry), step);
+        core.refuse(answer.conn, Denial::NoFile.to_error(&entry.message_id, entry), step);
         return;
     };
     let path = file_path(engine, core, answer.session(), shared.file, &shared.upload.name);

@@ -196,9 +196,9 @@ pub(crate) fn request(
             number
         }
         Some((_, Stage::Applied(Some(denial), name))) => {
-            let error = denial.to_error(&message_id, msg);
-            refusals.note(&asked, rejection(&error, &name), step.wall_ms);
-            return Err(error.into());
+            let refusal = denial.to_error(&message_id, msg);
+            refusals.note(&asked, rejection(&refusal.error, &name), step.wall_ms);
+            return Err(refusal.into());
         }
         Some((_, Stage::Applied(None, _))) => {
             let ended = || refused("the login has ended already".into()).into();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Answer, Handler, LogEngine, PLAIN};
 use crate::domain::content::sites::Waiting;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Entry, Kind, Message, RequestError};
+use crate::domain::{Cause, Entry, Kind, Message, Refusal, RequestError};
 use crate::server::chat_state::Effect;
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Notice, Stamp};
@@ -155,7 +155,9 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     }
     let directory = engine.storage.sites.directory();
     let home = directory.decider(&Class::Person.of(user));
-    let url = directory.site(home).map(|it| format!("; log in at {}", it.url)).unwrap_or_default();
-    let reason = format!("the account {user} belongs to the site {home}{url}");
-    Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into())
+    let site_url: Option<Box<str>> = directory.site(home).map(|site| site.url.as_str().into());
+    let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
+    let reason = format!("the account {user} belongs to the site {home}{remedy}");
+    let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
+    Err(Refusal { error, cause: Cause::AccountElsewhere, site_url }.into())
 }

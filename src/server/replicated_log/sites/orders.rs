@@ -18,7 +18,7 @@ use super::{Answer, LogEngine};
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
-use crate::domain::{Address, Index, Kind, Message};
+use crate::domain::{Address, Cause, Index, Kind, Message};
 use crate::server::chat_state::sites::directory::{Class, Record, Subject};
 use crate::server::chat_state::sites::standing::{Site, Turn};
 use crate::server::chat_state::sites::survey::Survey;
@@ -179,7 +179,10 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
             return Err(Denial::Site("this cluster is not a site"));
         }
         Order::Remove { .. } | Order::Move { .. } if !sites.has_rules(V0_5) => {
-            return Err(Denial::Site("a hand-over needs version 0.5 on all servers of all sites"));
+            return Err(Denial::SiteBecause((
+                Cause::NeedsUpgrade,
+                "a hand-over needs version 0.5 on all servers of all sites",
+            )));
         }
         Order::Remove { name, .. } => {
             Turn::Move(Class::Site.of(&name), sites.directory().own.clone())
@@ -190,7 +193,10 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         Order::Move { .. } => return Err(Denial::Site("only accounts, rooms and sites move")),
         Order::Resume => Turn::Resume(own),
         Order::Rejoin { .. } if engine.log.member_before(RULES_0_6_SINCE).is_some() => {
-            return Err(Denial::Site("this needs version 0.6 on all servers"));
+            return Err(Denial::SiteBecause((
+                Cause::NeedsUpgrade,
+                "this needs version 0.6 on all servers",
+            )));
         }
         Order::Rejoin { name, other, last } => Turn::Rejoin {
             first: Box::new((name, Site { chat: other.1.chat, ..own })),

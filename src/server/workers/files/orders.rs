@@ -124,7 +124,8 @@ impl FileService<'_> {
         if taken.is_empty() {
             let reason = from
                 .map_or("name the chat that is gone", |_| "its places have nothing of that chat");
-            return Ok(Progress::Skipped(format!("{reason}; roundtable explain shows the id")));
+            let reason = format!("{reason}; roundtable explain shows the id");
+            return Ok(Progress::Skipped(reason.as_str().into()));
         }
         let done = format!("this chat now owns {}", taken.join(" and "));
         log::info!("by an operator's order, {done}");

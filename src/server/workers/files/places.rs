@@ -12,7 +12,7 @@ use std::time::Duration;
 use crossbeam_channel::bounded;
 
 use super::{Cache, Checks, FileService, Shell, backups};
-use crate::domain::content::operation::{NO_PLACE, Progress};
+use crate::domain::content::operation::{Progress, Skip};
 use crate::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};
 use crate::server::core::jobs::Reports;
 use crate::server::settings::Retain;
@@ -91,7 +91,7 @@ pub(in super::super) fn switch(shell: &Arc<Shell>, stores: Stores) -> io::Result
         while stores.backups.is_none()
             && let Some(order) = core.jobs.next_order(backups::is_backup)
         {
-            core.jobs.finish(&order, Progress::Skipped(NO_PLACE.into()));
+            core.jobs.finish(&order, Progress::Skipped(Skip::no_place()));
         }
         core.settings.stores = stores;
     });

@@ -1,0 +1,225 @@
+//! A refusal with its typed cause. Programs act on the code and the [`Cause`]; the reason is only for people.
+//!
+//! [`RequestError`] and [`ErrorContent`] are released and cannot grow. So a server keeps the cause beside the error in a [`Refusal`],
+//! and sends an [`ErrorReply`].
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::content::ErrorContent;
+use super::{Kind, Message, RequestError};
+
+/// What has led to a refusal, or what a server waits for, where the code alone does not say what to do next.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(strum::EnumIter))]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Cause {
+    /// The accounts or members were changed after the `position` of the request.
+    Outdated,
+    /// The leader changed before it answered, so the change may have been made.
+    Unanswered,
+    /// The server that is to become a member is not connected to the leader.
+    NotConnected,
+    /// A server runs a version that lacks the feature.
+    NeedsUpgrade,
+    /// Another message has the request's idempotency key.
+    KeyInUse,
+    NoTimer,
+    UnknownEmoji,
+    /// The room is archived.
+    Archived,
+    /// The account logs in at another site.
+    AccountElsewhere,
+    /// The site that decides the request cannot take it now. No other server of this site would do better.
+    SiteUnavailable,
+    /// The site that is to be given up as lost still answers.
+    SiteStillHeard,
+    /// The server has no place for backups.
+    NoBackupPlace,
+    /// The server was removed from the cluster.
+    Removed,
+    /// The server cannot reach a majority of the voters.
+    NoMajority,
+    /// A leader's log contradicts an entry that the server has committed.
+    LogsContradict,
+    /// The code says all that a program needs, or a later version has sent a cause that this one does not know.
+    #[default]
+    #[serde(other)]
+    Other,
+}
+
+/// The phrases by which servers up to version 0.6 are understood. These servers never change, so neither does this table.
+const PHRASES_OF_OLDER_SERVERS: [(&str, Cause); 8] = [
+    ("another change came after this request was made", Cause::Outdated),
+    ("the leader changed before it answered", Cause::Unanswered),
+    ("is not connected to the leader", Cause::NotConnected),
+    ("that site is still heard", Cause::SiteStillHeard),
+    ("it has no --backup-to", Cause::NoBackupPlace),
+    ("this server was removed from the cluster", Cause::Removed),
+    ("no majority: ", Cause::NoMajority),
+    ("start the right one with --recover", Cause::LogsContradict),
+];
+
+impl Cause {
+    /// The cause that a server has `sent` with `reason`. Only an older server sends none, and only then do its words count.
+    pub(crate) fn received(sent: Option<Self>, reason: &str) -> Self {
+        sent.unwrap_or_else(|| {
+            let known = PHRASES_OF_OLDER_SERVERS.iter().find(|(phrase, _)| reason.contains(phrase));
+            known.map_or(Self::Other, |(_, cause)| *cause)
+        })
+    }
+}
+
+/// A refused request, at the server that refuses it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Refusal {
+    pub(crate) error: RequestError,
+    pub(crate) cause: Cause,
+    /// For [`Cause::AccountElsewhere`]: the address of the account's site.
+    pub(crate) site_url: Option<Box<str>>,
+}
+
+impl RequestError {
+    /// This error as a refusal with `cause`.
+    pub(crate) fn because(self, cause: Cause) -> Refusal {
+        Refusal { error: self, cause, site_url: None }
+    }
+}
+
+impl From<RequestError> for Refusal {
+    fn from(error: RequestError) -> Self {
+        error.because(Cause::Other)
+    }
+}
+
+impl From<&RequestError> for Refusal {
+    fn from(error: &RequestError) -> Self {
+        error.clone().into()
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.error.fmt(formatter)
+    }
+}
+
+impl Refusal {
+    /// The ERROR message, with this `code` and `reason`.
+    pub(crate) fn in_words(&self, code: &str, reason: String, sender_id: &str) -> Message {
+        let reply = ErrorReply {
+            code: code.into(),
+            reason,
+            retryable: self.error.retryable(),
+            retry_after_s: match self.error {
+                RequestError::TooManyLogins { seconds, .. } => Some(seconds),
+                _ => None,
+            },
+            cause: Some(self.cause),
+            site_url: self.site_url.clone(),
+        };
+        Message::of(Kind::Error, sender_id).with_id(self.error.message_id()).with_content(&reply)
+    }
+}
+
+/// ERROR: the fields of the released [`ErrorContent`], and the cause.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ErrorReply {
+    pub(crate) code: String,
+    pub(crate) reason: String,
+    #[serde(default)]
+    pub(crate) retryable: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) retry_after_s: Option<u64>,
+    /// Absent from older servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    site_url: Option<Box<str>>,
+}
+
+impl ErrorReply {
+    /// An error that a client or a gateway has found itself.
+    pub(crate) fn new(code: &str, reason: impl Into<String>, retryable: bool) -> Self {
+        let (code, reason, cause) = (code.into(), reason.into(), Some(Cause::Other));
+        Self { code, reason, retryable, retry_after_s: None, cause, site_url: None }
+    }
+
+    pub(crate) fn cause(&self) -> Cause {
+        Cause::received(self.cause, &self.reason)
+    }
+}
+
+impl From<ErrorReply> for ErrorContent {
+    fn from(ErrorReply { code, reason, retryable, retry_after_s, .. }: ErrorReply) -> Self {
+        Self { code, reason, retryable, retry_after_s }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::domain::content::OUTDATED;
+
+    fn cause_of(content: serde_json::Value) -> Cause {
+        serde_json::from_value::<ErrorReply>(content).unwrap().cause()
+    }
+
+    #[test]
+    fn the_cause_arrives_whatever_the_words_are_and_released_clients_read_the_rest() {
+        let error = RequestError::NotReady { message_id: "m1".into(), reason: String::new() };
+        let message = error.because(Cause::Outdated).in_words("NOT_READY", "nein".into(), "n1");
+        let reply: ErrorReply = message.content.parse().unwrap();
+        assert_eq!(reply.cause(), Cause::Outdated);
+        assert_eq!(message.content.parse::<ErrorContent>().unwrap(), reply.into());
+    }
+
+    #[test]
+    fn the_words_of_a_current_server_never_count() {
+        let error = RequestError::NotReady { message_id: String::new(), reason: OUTDATED.into() };
+        let reply: ErrorReply = error.to_message("n1").content.parse().unwrap();
+        assert_eq!(reply.cause(), Cause::Other);
+    }
+
+    #[test]
+    fn a_cause_of_a_later_version_is_harmless() {
+        let content = json!({"code": "NOT_READY", "reason": OUTDATED, "cause": "full_moon"});
+        assert_eq!(cause_of(content), Cause::Other);
+    }
+
+    #[test]
+    fn an_older_server_is_understood_by_its_words() {
+        let words_of_0_6 = [
+            (
+                "another change came after this request was made; try again; try another server",
+                Cause::Outdated,
+            ),
+            (
+                "the leader changed before it answered; member list shows what came of it",
+                Cause::Unanswered,
+            ),
+            (
+                "n4 is not connected to the leader n3: start it with --peers n3:1",
+                Cause::NotConnected,
+            ),
+            (
+                "that site is still heard, here or through another site; remove it without --lost",
+                Cause::SiteStillHeard,
+            ),
+            ("it has no --backup-to", Cause::NoBackupPlace),
+            ("this server was removed from the cluster and takes no clients", Cause::Removed),
+            ("no majority: 1 of 3 voters can be reached, 2 are needed", Cause::NoMajority),
+            (
+                "if no majority has its data then, start the right one with --recover",
+                Cause::LogsContradict,
+            ),
+            ("n4 is a voter already", Cause::Other),
+        ];
+        for (reason, cause) in words_of_0_6 {
+            assert_eq!(cause_of(json!({"code": "CHANGE_REFUSED", "reason": reason})), cause);
+        }
+    }
+}
