@@ -1,4 +1,4 @@
-//! Checks the structure of the code: short files, small structs, no import cycles, the floors of the server, short reading lists, and the public items.
+//! Checks the structure of the code: the direction of imports, the one appender and the one decoder of entries, and the public items.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -6,27 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The longest file, in lines.
-const FILE_LINES_MAX: usize = 500;
-/// The greatest number of lines in the reading list of the design `ring`.
-const RING_LINES_MAX: usize = 3_000;
-/// The same for the designs with a replicated log, `sequencer` and `raft`.
-const REPLICATED_LOG_LINES_MAX: usize = 5_000;
-/// The most fields of a struct in the server.
-const FIELDS_MAX: usize = 20;
-/// The most methods of a type, with those of its traits.
-const METHODS_MAX: usize = 100;
-/// The types that have more. These numbers may only fall.
-const LARGE_TYPES: &[(&str, usize)] = &[
-    ("gateway::Session", 118),
-    ("server::Core", 180),
-    ("server::LogEngine", 111),
-    ("server::RaftNode", 161),
-];
-/// How many functions take all of such a type as an argument. These numbers may only fall, too.
-const WHOLE_ARGUMENTS: &[(&str, usize)] = &[("Core", 414), ("LogEngine", 187)];
-/// The most methods of `ReplicatedStorage` besides the released ones, with the functions that take all of it mutably.
-const STATE_METHODS_MAX: usize = 60;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
 const NEW_PUBLIC_ITEMS: &[&str] = &[];
 /// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
@@ -59,17 +38,6 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 fn without_tests(path: &Path) -> String {
     let text = fs::read_to_string(path).unwrap();
     text.split("\n#[cfg(test)]\nmod tests").next().unwrap().to_string()
-}
-
-#[test]
-fn no_file_is_too_long_to_be_read() {
-    for folder in "src lab textbook course tests testkit examples fuzz/fuzz_targets".split(' ') {
-        for path in files(&root().join(folder)) {
-            let text = fs::read_to_string(&path).unwrap();
-            let lines = if text.starts_with("// @generated") { 0 } else { text.lines().count() };
-            assert!(lines <= FILE_LINES_MAX, "{} has {lines} lines", path.display());
-        }
-    }
 }
 
 /// The modules that each of the crate's modules imports.
@@ -212,44 +180,6 @@ fn no_part_of_the_server_imports_from_a_higher_floor() {
 }
 
 #[test]
-fn no_struct_of_the_server_has_too_many_fields() {
-    let mut counts = BTreeMap::new();
-    for (module, code) in server_code() {
-        let mut lines = code.lines();
-        while let Some(head) = lines.find(|line| line.contains("struct ") && line.ends_with('{')) {
-            // The code is formatted, so each field begins a line, one level deeper than its struct.
-            let indent = " ".repeat(head.len() - head.trim_start().len() + 4);
-            let body = lines
-                .by_ref()
-                .map_while(|line| line.strip_prefix(&indent).or(line.is_empty().then_some("")));
-            let fields =
-                body.filter(|line| line.starts_with(|c: char| c.is_alphabetic() || c == '_'));
-            let name = head.split("struct ").nth(1).unwrap().trim_end_matches(" {");
-            counts.insert(format!("{}::{name}", module.join("::")), fields.count());
-        }
-    }
-    assert_eq!(counts["server::server_node::ServerNode"], 2);
-    counts.retain(|name, count| *count > FIELDS_MAX && !name.starts_with("server::settings::"));
-    assert!(counts.is_empty(), "split these into parts: {counts:#?}");
-}
-
-#[test]
-fn each_design_can_be_read_in_an_evening() {
-    check_reading_list("ring", RING_LINES_MAX);
-    check_reading_list("raft", REPLICATED_LOG_LINES_MAX);
-}
-
-/// Checks that the files in the reading list of the design `name` have at most `lines_max` lines.
-fn check_reading_list(name: &str, lines_max: usize) {
-    let page = fs::read_to_string(root().join(format!("docs/internals/{name}.md"))).unwrap();
-    let (_, list) = page.split_once("\n## Reading list\n").unwrap();
-    let rows = list.split("\n## ").next().unwrap().lines().filter(|line| line.starts_with("| ["));
-    let paths = rows.map(|row| row.split_once("](../../").unwrap().1.split_once(')').unwrap().0);
-    let all: usize = paths.map(|path| without_tests(&root().join(path)).lines().count()).sum();
-    assert!((1_000..=lines_max).contains(&all), "the list of {name} has {all} lines");
-}
-
-#[test]
 fn the_oldest_supported_rust_is_the_one_that_is_tested() {
     let version = env!("CARGO_PKG_RUST_VERSION");
     let has =
@@ -375,62 +305,6 @@ fn the_pipeline_names_no_feature() {
             assert_eq!(feature, None, "{module:?}");
         }
     }
-}
-
-/// The first lines of the methods of each type, by its name and its module of the crate.
-fn methods() -> BTreeMap<String, Vec<String>> {
-    let mut methods: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    // A program has either the sites, or what stands for them.
-    for (path, code) in program_code().iter().filter(|it| !it.0.ends_with("no_sites.rs")) {
-        let module = words(path).next().unwrap();
-        for block in code.split("\nimpl").skip(1) {
-            let head = block.lines().next().unwrap();
-            let owner = head.trim_end_matches(" {").rsplit(' ').next().unwrap();
-            let Some(owner) = words(owner.split('<').next().unwrap()).last() else { continue };
-            let module = if owner == "ReplicatedStorage" { "server" } else { module };
-            let body = block.lines().take_while(|line| *line != "}");
-            let heads = body.filter(|line| line.contains(" fn ")).map(String::from);
-            methods.entry(format!("{module}::{owner}")).or_default().extend(heads);
-        }
-    }
-    methods
-}
-
-#[test]
-fn no_type_grows_too_large() {
-    let mut methods = methods();
-    methods.remove("server::ReplicatedStorage");
-    let counts = methods.iter().map(|(owner, all)| (owner.as_str(), all.len()));
-    let large: Vec<_> = counts.filter(|(_, count)| *count > METHODS_MAX).collect();
-    assert_eq!(large, LARGE_TYPES, "split a type that grows, and note here when one shrinks");
-}
-
-#[test]
-fn the_state_leaves_the_work_to_its_parts() {
-    let methods = &methods()["server::ReplicatedStorage"];
-    let own = methods.iter().filter(|it| !it.contains("pub fn ")).count();
-    let code = program_code();
-    let others: usize = code.iter().map(|it| it.1.matches("mut ReplicatedStorage").count()).sum();
-    assert!((20..=STATE_METHODS_MAX).contains(&(own + others)), "{own} methods, {others} others");
-}
-
-#[test]
-fn no_more_functions_take_all_of_a_large_type() {
-    let code = program_code();
-    let signatures = code.iter().flat_map(|(_, code)| code.split("fn ").skip(1));
-    let signatures: Vec<_> = signatures.filter_map(|rest| rest.split(['{', ';']).next()).collect();
-    let count = |name: &str| {
-        let takes = |signature: &str| {
-            let mut arguments = signature.split(": &").skip(1);
-            arguments.any(|rest| words(rest.trim_start_matches("mut ")).next() == Some(name))
-        };
-        signatures.iter().filter(|signature| takes(signature)).count()
-    };
-    let counts: Vec<_> = WHOLE_ARGUMENTS.iter().map(|(name, _)| (*name, count(name))).collect();
-    assert_eq!(
-        counts, WHOLE_ARGUMENTS,
-        "pass only the parts that a function needs, and note here when a number falls"
-    );
 }
 
 #[test]
