@@ -316,3 +316,16 @@ fn only_the_appender_proposes_entries() {
     let paths: Vec<_> = callers.map(|(path, _)| path).collect();
     assert_eq!(paths, ["server/replicated_log/appender.rs"]);
 }
+
+#[test]
+fn the_state_parses_contents_only_in_its_decoder() {
+    let parses = |code: &str| {
+        let code: String = code.split_whitespace().collect();
+        ["content.parse", "request_checks"].iter().any(|call| code.contains(call))
+    };
+    let parsers = program_code()
+        .into_iter()
+        .filter(|(path, code)| path.starts_with("server/chat_state/") && parses(code));
+    let paths: Vec<_> = parsers.map(|(path, _)| path).collect();
+    assert_eq!(paths, ["server/chat_state/change.rs"]);
+}

@@ -84,8 +84,6 @@ pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Perso
 #[cfg(feature = "replicated-log")]
 pub(crate) use push::Notification;
 pub use push::{Push, Subscription};
-#[cfg(feature = "replicated-log")]
-pub(crate) use revision::FollowedThreads;
 pub use revision::{Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
@@ -98,8 +96,8 @@ pub(crate) use status::{ClusterStatus, PushStatus};
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, StatusRequest, TimeState,
 };
-pub(crate) use user::Entrant;
 pub use user::{Accepts, ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest, Visits};
+pub(crate) use user::{Entrant, Wishes};
 
 /// How far a session has read a room. Opaque to clients: they send it back as `content.after`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -17,6 +17,16 @@ pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, 
     })
 }
 
+/// The field `kind` in the content of `msg`, which says as what type the content is parsed.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn tag_of(msg: &Message) -> Result<String, RequestError> {
+    #[derive(serde::Deserialize)]
+    struct Tagged {
+        kind: String,
+    }
+    parse(msg).map(|Tagged { kind }| kind)
+}
+
 pub(crate) fn missing(msg: &Message, field: &'static str) -> RequestError {
     RequestError::MissingField { message_id: msg.message_id.clone(), field }
 }

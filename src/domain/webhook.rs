@@ -28,12 +28,6 @@ pub(crate) struct Webhook {
     pub(crate) salt: [u8; 16],
 }
 
-/// The field that makes an ACCOUNT `token` that of a webhook.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct OfWebhook {
-    pub(crate) webhook: Option<Webhook>,
-}
-
 /// The ACCOUNT that adds a webhook. It creates the account if there is none, and invites it to the room.
 #[derive(Debug, Serialize)]
 pub(crate) struct NewWebhook {

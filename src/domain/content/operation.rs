@@ -25,6 +25,9 @@ pub(crate) struct Operation {
     /// For this server's metrics, if it leads a chat that sends mail: whether mails wait after a failure.
     #[serde(skip)]
     pub(crate) mail_fails: Option<bool>,
+    /// For this server's metrics: how many entries it could not decode since it loaded its state.
+    #[serde(skip)]
+    pub(crate) unreadable_entries: u64,
     /// The name of the team, for the login page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team: String,

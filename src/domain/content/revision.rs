@@ -125,12 +125,6 @@ pub struct ThreadRequest {
     pub after: Option<Index>,
 }
 
-/// THREAD from an account that asks which threads of the room it follows.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct FollowedThreads {
-    pub(crate) followed: bool,
-}
-
 /// TYPING.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Typing {

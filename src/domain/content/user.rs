@@ -1,7 +1,10 @@
 //! Contents about users: who is connected, and how they describe themselves.
 
-use serde::{Deserialize, Serialize};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::value::RawValue;
 
+use crate::domain::Kind;
 use crate::domain::ids::NodeId;
 
 /// CLIENT_JOIN, beside the fields of [`ClientJoin`](super::ClientJoin): the notices that the client wants.
@@ -18,6 +21,37 @@ pub struct Visits {
     /// With an account, it writes and reads without JOIN_ROOM in the existing rooms that it could join. The ACK of its CHAT has the `seq`.
     #[serde(default)]
     pub visits: bool,
+}
+
+/// What a server reads of CLIENT_JOIN beside the released [`ClientJoin`](super::ClientJoin): [`Accepts`], [`Visits`], and the later fields.
+/// A field of the wrong type counts as absent.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
+pub(crate) struct Wishes {
+    #[serde(deserialize_with = "or_default")]
+    pub(crate) accepts: Vec<String>,
+    #[serde(deserialize_with = "or_default")]
+    pub(crate) visits: bool,
+    /// Whether the client acts on changes. A history then has them also for the messages that it sends in their present state.
+    #[serde(deserialize_with = "or_default")]
+    pub(crate) all_changes: bool,
+    /// Whether each message of an answer has an UPDATE with its [context](super::bots::Context).
+    #[serde(deserialize_with = "or_default")]
+    pub(crate) context: bool,
+}
+
+impl Wishes {
+    /// Whether the client wants the notices of this `kind`.
+    pub(crate) fn accepts(&self, kind: Kind) -> bool {
+        self.accepts.iter().any(|name| name == kind.as_str())
+    }
+}
+
+fn or_default<'de, D: Deserializer<'de>, T: DeserializeOwned + Default>(
+    field: D,
+) -> Result<T, D::Error> {
+    <&RawValue>::deserialize(field).map(|json| serde_json::from_str(json.get()).unwrap_or_default())
 }
 
 /// How a user wants to be shown to others. It proves nothing.

@@ -96,6 +96,8 @@ impl Page {
         if let Some(storage) = &status.storage {
             let help = "Index of the last log entry that was applied.";
             self.gauge("log_applied_index", help, storage.applied);
+            let help = "Applied log entries whose content could not be decoded.";
+            self.counter("log_unreadable_entries_total", help, status.operation.unreadable_entries);
         }
         if let Some(order) = &status.order {
             let help = "Index of the last log entry that is known to be committed.";

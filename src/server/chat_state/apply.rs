@@ -5,41 +5,71 @@ use std::collections::BTreeSet;
 use super::effect::noted;
 use super::firing::is_fired;
 use super::messages::Conversion;
-use super::messages::dropped::needs_of_dropping;
-use super::store::{MessageStore, Read};
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
-use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
+use super::messages::dropped::needs_of_forgetting;
+use super::store::{MessageStore, Needs, Read};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
+use super::{Change, Decoded, Denial, Effect, Noted, ReplicatedStorage, Rights};
+use crate::domain::content::TopicChange;
 use crate::domain::mentions::HERE;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Entry, Index, Kind, Message, timestamp};
 
 impl ReplicatedStorage {
-    /// Makes sure that [applying](Self::apply_entry) `entry` next does not wait for the disk.
-    pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
-        let seq = entry.seq.unwrap_or_default();
-        let needs = self
-            .messages
-            .needs_of_deletion(&self.people, entry)
-            .or_else(|| needs_of_dropping(entry, seq));
-        let needs = needs.or_else(|| self.messages.needs_of_revision(entry));
-        needs.map_or_else(
-            || {
-                self.imports
-                    .prepare_import(&self.messages, entry)
-                    .and_then(|()| self.prepare_for_sites(entry))
-            },
-            |(only, needs)| self.messages.prepare(only, needs),
-        )
+    /// Makes sure that [applying](Self::apply_among) `entry` next does not wait for the disk.
+    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
+    #[deny(clippy::wildcard_enum_match_arm)]
+    pub(crate) fn prepare(&self, entry: &Decoded) -> Read<()> {
+        use Change as C;
+        let (room_id, seq) = (Some(&*entry.room_id), entry.seq.unwrap_or_default());
+        let needs = match entry.change() {
+            C::Chat | C::Edit(_) | C::React(_) | C::Pin(_) | C::EraseReactions(_) => {
+                self.messages.needs_of_revision(entry)
+            }
+            C::Delete(deletion) => self.messages.needs_of_deletion(&self.people, entry, deletion),
+            C::Erase(Erase::Message(index)) => Some(Needs::Entry(*index)),
+            C::Erase(Erase::Old(forget)) => Some(needs_of_forgetting(forget, seq)),
+            C::Forget(forget) => {
+                return self.messages.prepare(None, needs_of_forgetting(forget, seq));
+            }
+            C::Import(item) => return self.imports.prepare_import(&self.messages, item),
+            C::Site(site) => return self.prepare_for_sites(site),
+            // These read no old message.
+            C::Erase(Erase::Finished(_)) | C::Register(..) | C::SessionProfile(_) => None,
+            C::ClientLeave(_) | C::Rename(_) | C::JoinRoom(_) | C::LeaveRoom(_) => None,
+            C::Create(_) | C::Room(_) | C::Invite(_) | C::Follow(_) | C::Topic(_) => None,
+            C::Mode(_) | C::Kick(_) | C::Away(_) | C::Read(_) | C::ReadThread(_) => None,
+            C::Mark(_) | C::Timer(_) | C::Delivered(_) | C::Account(_) => None,
+            C::OutdatedAccount | C::Login(_) | C::Person(_) | C::Profile(_) | C::Team(_) => None,
+            C::Push(_) | C::Mail(_) | C::Upload(_) | C::CancelUpload(_) | C::FileSynced(_) => None,
+            C::Audit(_) | C::Enrol(_) | C::Certificate(_) | C::Settings(_) | C::Noop(_) => None,
+            C::Rules(_) | C::Nothing | C::Unreadable(_) => None,
+        };
+        needs.map_or(Ok(()), |needs| self.messages.prepare(room_id, needs))
+    }
+
+    /// [Applies](Self::apply_among) the next entry outside a server, where nobody is online.
+    pub(crate) fn apply_entry(&mut self, entry: &Entry) -> Effect {
+        self.apply_among(&entry.clone().into(), |_| BTreeSet::new())
     }
 
     /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and
-    /// neither does one that meets a [fault](Self::fault).
-    pub(crate) fn apply_entry(&mut self, entry: &Entry) -> Effect {
+    /// neither does one that meets a [fault](Self::fault). Servers and offline commands change the state through this function.
+    ///
+    /// `present` lists the users in a room, whom `@here` mentions. Presence also follows from the entries alone, but the server's core keeps it.
+    pub(crate) fn apply_among(
+        &mut self,
+        entry: &Decoded,
+        present: impl Fn(&str) -> BTreeSet<String>,
+    ) -> Effect {
         let Some(seq) = entry.seq.filter(|seq| *seq > self.now.index) else {
             return Effect::Nothing;
         };
         if self.messages.cache().patiently(|| self.prepare(entry)).is_err() {
             return Effect::Nothing;
+        }
+        if let Change::Unreadable(_) = entry.change() {
+            self.unreadable_entries += 1;
+            log::warn!("entry {seq} is not a valid {}; its content is ignored", entry.kind());
         }
         self.now.index = seq;
         let before_ms = self.now.ms;
@@ -47,7 +77,8 @@ impl ReplicatedStorage {
         self.people.advance(self.now);
         self.trail.advance(self.now);
         self.rooms.take_changed();
-        self.chain.add(seq, entry);
+        let starts_chain = matches!(entry.change(), Change::Noop(start) if start.starts_chain);
+        self.chain.add(seq, entry, starts_chain);
         let applied = if self.now.has_rules(V0_5) && is_fired(entry) {
             self.fire(entry, before_ms)
         } else {
@@ -59,31 +90,30 @@ impl ReplicatedStorage {
         for user in self.people.expire_sessions() {
             self.marks.forget_notes(&user);
         }
+        self.mention_present(entry, applied, present);
         applied
     }
 
-    /// [Applies](Self::apply_entry) the next entry on a running server. `present` lists the users in a room, whom `@here` mentions.
-    /// Presence also follows from the entries alone, but the server's core keeps it.
-    pub(crate) fn apply_among(
+    /// Notifies the `present` users of the messages with `@here` that `entry` has stored.
+    fn mention_present(
         &mut self,
-        entry: &Entry,
+        entry: &Decoded,
+        applied: Effect,
         present: impl Fn(&str) -> BTreeSet<String>,
-    ) -> Effect {
-        let applied = self.apply_entry(entry);
+    ) {
         let is_of_sites = entry.kind() == Kind::Site || matches!(applied, Effect::Deferred(_));
         let own = (applied == Effect::Stored && !is_of_sites).then_some(entry);
         let stored = own.into_iter().chain(self.sites.stored_entries().filter(|_| is_of_sites));
         let chats = stored.filter(|msg| msg.kind() == Kind::Chat && self.now.has_rules(V0_3));
         let says_here =
-            |msg: &&Entry| self.people.mentioned_in(msg).iter().any(|name| name == HERE);
+            |msg: &&Decoded| self.people.mentioned_in(msg).iter().any(|name| name == HERE);
         for chat in chats.filter(says_here).cloned().collect::<Vec<_>>() {
             self.edit_marks().mention_here(&chat, present(&chat.room_id));
         }
-        applied
     }
 
     /// Makes the change of `entry`, with all that follows from it.
-    pub(super) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn carry_out(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
         self.trail.act_as(&self.people, &entry.sender_id);
         let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
         if matches!(entry.kind(), Kind::JoinRoom | Kind::Chat) && applied.refusal().is_none() {
@@ -99,99 +129,148 @@ impl ReplicatedStorage {
         applied
     }
 
-    /// Returns `None` for an entry that does not concern the chat, or lacks its session. The `match` has no default, so a new type does
-    /// not compile until it stands here.
-    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
-    #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
-    pub(crate) fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Effect> {
-        use Kind as T;
-        let id = entry.session.as_deref();
-        Some(match entry.kind() {
-            T::Noop => {
-                if let Some(conversion) = Conversion::of(entry) {
-                    self.messages.convert(conversion);
-                    self.now.note_conversion();
-                }
-                self.begin_term(entry)
+    /// Returns `None` for an entry that does not concern the chat, or lacks its session.
+    #[expect(clippy::too_many_lines, reason = "one table, with a row for each change")]
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn dispatch(&mut self, entry: &Decoded, seq: Index, before_ms: u64) -> Option<Effect> {
+        use Change as C;
+        let (id, user) = (entry.session.as_deref(), &*entry.sender_id);
+        Some(match entry.change().clone() {
+            C::Chat => self.say(entry, seq, id?),
+            C::Delete(deletion) => id.map(|id| {
+                self.once_for_key(entry, |state| {
+                    state.edit_messages().delete(entry, &deletion, seq, id)
+                })
+            })?,
+            C::Edit(edit) => {
+                self.of_user(entry, |state, id| state.edit_messages().edit(entry, edit, seq, id))
             }
-            T::Erase if let Ok(Erase::Finished(removed)) = entry.content.parse() => {
+            C::React(react) => {
+                self.of_user(entry, |state, id| state.edit_messages().react(entry, react, seq, id))
+            }
+            C::Pin(pin) => {
+                self.of_account(entry, |state, id| state.edit_messages().pin(entry, pin, id))
+            }
+            C::Forget(forget) if !self.settings.retentions.is_empty() => {
+                let spared = self.settings.retentions.clone();
+                self.edit_messages().forget_all_but(&spared, forget, seq)
+            }
+            C::Forget(forget) => self.edit_messages().forget(None, forget, seq),
+            C::Erase(Erase::Old(forget)) => {
+                self.edit_messages().forget(Some(&entry.room_id), forget, seq)
+            }
+            C::Erase(Erase::Message(index)) => self
+                .messages
+                .delete(&entry.room_id, index, seq)
+                .then_some(Effect::Deleted(index))?,
+            C::Erase(Erase::Finished(removed)) => {
                 self.edit_people().finish_erasure(removed);
                 Effect::Nothing
             }
-            T::Forget if !self.settings.retentions.is_empty() => {
-                let spared = self.settings.retentions.clone();
-                self.edit_messages().drop_all_but(&spared, entry, seq)
+            C::EraseReactions(erase) => {
+                self.edit_messages().erase_reactions(&entry.room_id, &erase, seq)
             }
-            T::Forget | T::Erase => self.edit_messages().drop_messages(entry, seq),
-            T::Account => self.edit_people().manage(entry),
-            T::Login => self.once(entry, |it, id| it.edit_people().change_login(entry, id)),
-            T::Chat => self.say(entry, seq, id?),
-            T::Delete => id.map(|id| {
-                self.once_for_key(entry, |it| it.edit_messages().delete(entry, seq, id))
-            })?,
-            T::ClientJoin => self.edit_people().register(entry, seq, id?, before_ms),
-            T::JoinRoom => self.edit_rooms().make_room(entry, seq, id?),
-            T::Rename => self.edit_people().rename(entry, seq, id?),
-            T::Topic => self.note(entry, id?, |it, id| it.set_topic(entry, id)),
-            T::Mode => self.note(entry, id?, |it, id| it.edit_rooms().set_mode(entry, id)),
-            T::Kick => self.note(entry, id?, |it, id| it.edit_rooms().kick(entry, id)),
-            T::Away => self.note(entry, id?, |it, _| Ok(it.marks.set_away(entry))),
-            T::Read => self.note(entry, id?, |it, _| Ok(it.edit_marks().set_read(entry))),
-            T::Edit => self.of_user(entry, |it, id| it.edit_messages().edit(entry, seq, id)),
-            T::React => self.of_user(entry, |it, id| it.edit_messages().react(entry, seq, id)),
-            T::ReadThread => self.of_user(entry, |it, _| Ok(it.marks.read_thread(entry))),
-            T::Follow => self.of_user(entry, |it, id| it.edit_rooms().follow(entry, seq, id)),
-            T::Create => self.of_user(entry, |it, id| it.edit_rooms().create(entry, id)),
-            T::Invite => self.of_user(entry, |it, id| it.edit_rooms().invite(entry, id)),
-            T::Room => self.of_user(entry, |it, id| it.edit_rooms().change_room(entry, id)),
-            T::Pin => self.of_account(entry, |it, id| it.edit_messages().pin(entry, id)),
-            T::Mark => self.of_account(entry, |it, _| it.edit_marks().mark(entry)),
-            T::Delivered => self.of_account(entry, |it, id| it.people.note_delivered(entry, id)),
-            T::Timer => self.of_account(entry, |it, _| it.marks.change_timer(entry, it.now.ms)),
-            T::Profile => self.of_account(entry, |it, _| it.edit_people().change_card(entry)),
-            T::Team => self.of_account(entry, |it, id| it.edit_people().change_team(entry, id)),
-            T::Upload => {
-                self.of_user(entry, |it, _| it.files.reserve(&it.people, it.now, entry, seq))
+            C::Import(item) => self.of_operator(entry, |state| state.import(entry, item, seq)),
+
+            C::Register(registration, factor) => {
+                self.edit_people().register(user, (registration, factor), seq, id?, before_ms)
             }
-            T::CancelUpload => {
-                self.of_user(entry, |it, _| it.files.cancel_upload(&it.people, entry))
+            C::JoinRoom(entrance) => self.edit_rooms().make_room(entry, &entrance, seq, id?),
+            C::Rename(name) => self.edit_people().rename(entry, name, seq, id?),
+
+            C::Create(_) => self.of_user(entry, |state, id| state.edit_rooms().create(entry, id)),
+            C::Room(change) => {
+                self.of_user(entry, |state, id| state.edit_rooms().change_room(entry, change, id))
             }
-            T::FileSynced => {
-                self.of_operator(entry, |it| noted(Ok(it.files.note_synced(it.now, entry))))
+            C::Invite(invite) => {
+                self.of_user(entry, |state, id| state.edit_rooms().invite(entry, invite, id))
             }
-            T::Audit => self.of_operator(entry, |it| it.trail.note_record(entry)),
-            kind @ (T::Enrol | T::Certificate | T::Settings) => {
-                self.of_operator(entry, |it| match kind {
-                    T::Enrol => it.join_tokens.enrol(&mut it.trail, it.now, entry),
-                    T::Certificate => it.certificates.apply(&mut it.trail, it.now, entry),
-                    _ => it.settings.change(&mut it.trail, it.now, entry),
-                })
+            C::Follow(follow) => {
+                self.of_user(entry, |state, id| state.edit_rooms().follow(entry, follow, seq, id))
             }
-            T::Import => self.of_operator(entry, |it| it.import(entry, seq)),
-            T::Person => {
-                self.once(entry, |it, id| noted(it.edit_people().set_display_name(entry, id)))
+            C::Topic(topic) => {
+                self.note(entry, id?, |state, id| state.set_topic(entry, &topic, id))
             }
-            T::Push => self
-                .once(entry, |it, id| noted(it.pushes.apply_push(&it.people, it.now, entry, id))),
-            T::Mail => self.once(entry, |it, id| noted(it.edit_people().change_mail(entry, id))),
-            T::Upgrade => self.once(entry, |state, _| state.upgrade(V0_4)),
-            T::Migrate => self.once(entry, |state, _| state.upgrade(V0_5)),
-            T::Rules0_6 => self.once(entry, |state, _| state.upgrade(V0_6)),
-            T::Rules0_7 => self.once(entry, |state, _| state.upgrade(V0_7)),
-            // Entries about who is online, the members of the cluster, and other sites.
-            T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
-            // Requests and notices that are never appended.
-            T::Heartbeat | T::Status | T::Discovery | T::Member | T::Marked => return None,
-            T::Quotation => return None,
-            T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
-            T::Home | T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
-            T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => return None,
-            T::Events | T::Command => return None,
-            // Links, elections and replication.
-            T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
-            T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,
-            T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => return None,
+            C::Mode(mode) => {
+                self.note(entry, id?, |state, id| state.edit_rooms().set_mode(entry, mode, id))
+            }
+            C::Kick(kick) => {
+                self.note(entry, id?, |state, id| state.edit_rooms().kick(entry, kick, id))
+            }
+
+            C::Away(away) => {
+                self.note(entry, id?, |state, _| Ok(state.marks.set_away(user, away.text)))
+            }
+            C::Read(marker) => {
+                self.note(entry, id?, |state, _| Ok(state.edit_marks().set_read(entry, marker)))
+            }
+            C::ReadThread(read) => {
+                self.of_user(entry, |state, _| Ok(state.marks.read_thread(user, read)))
+            }
+            C::Mark(mark) => {
+                self.of_account(entry, |state, _| state.edit_marks().mark(entry, mark))
+            }
+            C::Timer(change) => self.of_account(entry, |state, _| {
+                state.marks.change_timer(entry, change, state.now.ms)
+            }),
+            C::Delivered(delivered) => {
+                self.of_account(entry, |state, id| state.people.note_delivered(user, delivered, id))
+            }
+
+            C::Account(order) => self.edit_people().manage(entry, order),
+            C::Login(change) => {
+                self.once(entry, |state, id| state.edit_people().change_login(entry, change, id))
+            }
+            C::Person(naming) => self.once(entry, |state, id| {
+                noted(state.edit_people().set_display_name(entry, naming, id))
+            }),
+            C::Profile(change) => {
+                self.of_account(entry, |state, _| state.edit_people().change_card(user, change))
+            }
+            C::Team(change) => self
+                .of_account(entry, |state, id| state.edit_people().change_team(entry, change, id)),
+            C::Push(change) => self.once(entry, |state, id| {
+                noted(state.pushes.apply_push(&state.people, state.now, entry, change, id))
+            }),
+            C::Mail(change) => {
+                self.once(entry, |state, id| noted(state.edit_people().change_mail(change, id)))
+            }
+
+            C::Upload(reservation) => self.of_user(entry, |state, _| {
+                state.files.reserve(&state.people, state.now, entry, reservation, seq)
+            }),
+            C::CancelUpload(number) => self.of_user(entry, |state, _| {
+                state.files.cancel_upload(&state.people, user, number.file)
+            }),
+            C::FileSynced(synced) => self
+                .of_operator(entry, |state| noted(Ok(state.files.note_synced(state.now, synced)))),
+
+            C::Audit(record) => self.of_operator(entry, |state| state.trail.note_record(record)),
+            C::Enrol(change) => self.of_operator(entry, |state| {
+                state.join_tokens.enrol(&mut state.trail, state.now, change)
+            }),
+            C::Certificate(change) => self.of_operator(entry, |state| {
+                state.certificates.apply(&mut state.trail, state.now, change)
+            }),
+            C::Settings(change) => self.of_operator(entry, |state| {
+                state.settings.change(&mut state.trail, state.now, change)
+            }),
+            C::Noop(start) => self.apply_noop(entry, start.converts_names),
+            C::Rules(version) => self.once(entry, |state, _| state.upgrade(version)),
+            C::Unreadable(fallback) => self.apply_unreadable(entry, fallback)?,
+            // The server keeps who is online, and the routing has applied the entries of sites.
+            C::SessionProfile(_) | C::ClientLeave(_) | C::LeaveRoom(_) | C::Site(_) => return None,
+            C::OutdatedAccount | C::Nothing => Effect::Nothing,
         })
+    }
+
+    /// Applies a NOOP, which may convert the history or the names.
+    pub(super) fn apply_noop(&mut self, entry: &Message, converts_names: bool) -> Effect {
+        if let Some(conversion) = Conversion::of(entry) {
+            self.messages.convert(conversion);
+            self.now.note_conversion();
+        }
+        self.begin_term(entry, converts_names)
     }
 
     /// Applies `entry` with `change`, unless it is a repeat. `change` gets the sender's session; an operator has none.
@@ -218,7 +297,11 @@ impl ReplicatedStorage {
 
     /// Lets `apply` make the change `entry`, unless its key is used. A change without an effect uses its key, too: its repeat
     /// could have one.
-    fn once_for_key(&mut self, entry: &Message, apply: impl FnOnce(&mut Self) -> Effect) -> Effect {
+    pub(super) fn once_for_key(
+        &mut self,
+        entry: &Message,
+        apply: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
         if !self.now.has_rules(V0_4) {
             return apply(self);
         }
@@ -232,7 +315,7 @@ impl ReplicatedStorage {
     }
 
     /// Like [`once`](Self::once), for an entry that only a user may send.
-    fn of_user(
+    pub(super) fn of_user(
         &mut self,
         entry: &Message,
         change: impl FnOnce(&mut Self, &str) -> Noted,
@@ -241,7 +324,7 @@ impl ReplicatedStorage {
     }
 
     /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade](super::upgrade).
-    fn of_account(
+    pub(super) fn of_account(
         &mut self,
         entry: &Message,
         change: impl FnOnce(&mut Self, &str) -> Noted,
@@ -253,7 +336,11 @@ impl ReplicatedStorage {
     }
 
     /// Like [`once`](Self::once), for an entry that only an operator or a server may send.
-    fn of_operator(&mut self, entry: &Message, change: impl FnOnce(&mut Self) -> Effect) -> Effect {
+    pub(super) fn of_operator(
+        &mut self,
+        entry: &Message,
+        change: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
         self.once(entry, |it, id| {
             id.map_or_else(|| change(it), |_| Effect::Refused(Denial::NotAllowed))
         })
@@ -270,10 +357,10 @@ impl ReplicatedStorage {
     }
 
     /// Applies a TOPIC, of which the room's history tells.
-    fn set_topic(&mut self, entry: &Entry, id: &str) -> Noted {
-        let is_news = self.edit_rooms().set_topic(entry, id)?;
+    fn set_topic(&mut self, entry: &Message, topic: &TopicChange, id: &str) -> Noted {
+        let is_news = self.edit_rooms().set_topic(entry, &topic.text, id)?;
         if is_news {
-            self.edit_messages().tell_topic(entry);
+            self.edit_messages().tell_topic(entry, &topic.text);
         }
         Ok(is_news)
     }

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::audit::Trail;
 use super::upgrade::RulesVersion::{V0_5, V0_6};
 use super::{Denial, Effect, Now};
+use crate::domain::ClusterId;
 use crate::domain::content::audit::Record;
 use crate::domain::content::certificate::{CertificateRequest, NameStatus, Plan};
-use crate::domain::{ClusterId, Message};
 pub(crate) use schedule::Order;
 use schedule::{Attempts, WEEK_MS};
 
@@ -65,7 +65,7 @@ pub(crate) struct Held {
 }
 
 /// CERTIFICATE as an entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum CertificateEntry {
     /// An operator has sent the `request` to a server of the `cluster`.
@@ -98,7 +98,7 @@ impl CertificateEntry {
 }
 
 /// How far an attempt is.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Stage {
     Begin,
@@ -187,11 +187,16 @@ impl Certificates {
     }
 
     /// Applies a CERTIFICATE.
-    pub(super) fn apply(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
+    pub(super) fn apply(
+        &mut self,
+        trail: &mut Trail,
+        now: Now,
+        change: CertificateEntry,
+    ) -> Effect {
         let is_known = |entry: &CertificateEntry| {
             now.has_rules(if entry.needs_rules_0_6() { V0_6 } else { V0_5 })
         };
-        match entry.content.parse().ok().filter(is_known) {
+        match Some(change).filter(is_known) {
             Some(CertificateEntry::Asked { cluster, request }) => {
                 trail.note(self.change(cluster, request).map(|act| Record::new(act, "", "")));
             }

@@ -15,7 +15,7 @@
 //! deleted text. A snapshot has the last link, so the chain continues when the entries and their texts are gone.
 //!
 //! Version 0.1 has only a CRC of the entries, the *digest*, and drops the link from its snapshots. So a leader
-//! [starts the chain again](TermStart::starts_chain) after an upgrade.
+//! [starts the chain again](crate::domain::content::TermStart::starts_chain) after an upgrade.
 //!
 //! Price: two hashes (`BLAKE2b`) for each entry.
 //!
@@ -23,9 +23,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::content::TermStart;
 use crate::domain::hash::hash_of;
-use crate::domain::{ChainHead, Index, Kind, Message};
+use crate::domain::{ChainHead, Index, Message};
 
 /// The end of the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,8 +79,8 @@ impl Chain {
         Some(ChainHead { index, hash: *self.link?.hash.first_chunk()? })
     }
 
-    /// Adds `entry`, which has this `index`.
-    pub(super) fn add(&mut self, index: Index, entry: &Message) {
+    /// Adds `entry`, which has this `index`. If it `starts_chain`, the earlier links no longer count.
+    pub(super) fn add(&mut self, index: Index, entry: &Message, starts_chain: bool) {
         let text = entry.content.text_or_json();
         let (kind, session) = (entry.type_in_hash(), entry.session.as_deref());
         self.fields.clear();
@@ -94,9 +93,7 @@ impl Chain {
             self.fields.extend_from_slice(part.as_bytes());
             self.fields.push(0);
         }
-        if entry.kind() == Kind::Noop
-            && entry.content.parse().is_ok_and(|start: TermStart| start.starts_chain)
-        {
+        if starts_chain {
             self.link = Some(Link { since: index, ..Link::default() });
         }
         if let Some(Link { hash, .. }) = &mut self.link {
@@ -114,6 +111,8 @@ impl Chain {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::Kind;
+    use crate::domain::content::TermStart;
 
     fn chat(text: &str) -> Message {
         let chat = Message::of(Kind::Chat, "alice").with_id("a-1").in_room("lobby");
@@ -121,7 +120,9 @@ mod tests {
     }
 
     fn head_after(mut chain: Chain, entries: &[Message]) -> Option<[u8; 16]> {
-        (1..).zip(entries).for_each(|(index, entry)| chain.add(index, entry));
+        (1..)
+            .zip(entries)
+            .for_each(|(index, entry)| chain.add(index, entry, entry.kind() == Kind::Noop));
         chain.head(0).map(|head| head.hash)
     }
 

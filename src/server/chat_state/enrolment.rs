@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::audit::Trail;
 use super::upgrade::RulesVersion::V0_4;
 use super::{Denial, Effect, Now};
+use crate::domain::NodeId;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit::Record;
-use crate::domain::{Message, NodeId};
 
 /// The most tokens that are remembered. The one that expires first makes room for another.
 const TOKENS_MAX: usize = 100;
@@ -33,7 +33,7 @@ struct JoinToken {
 }
 
 /// ENROL as an entry. Tokens and attempts are hashed.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum EnrolEntry {
     Issue { token: String, lasts_ms: u64 },
@@ -58,9 +58,9 @@ impl JoinTokens {
     }
 
     /// Applies an ENROL.
-    pub(crate) fn enrol(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
-        let act = match entry.content.parse() {
-            Ok(EnrolEntry::Issue { token, lasts_ms }) if now.has_rules(V0_4) => {
+    pub(crate) fn enrol(&mut self, trail: &mut Trail, now: Now, change: EnrolEntry) -> Effect {
+        let act = match change {
+            EnrolEntry::Issue { token, lasts_ms } if now.has_rules(V0_4) => {
                 let tokens = &mut self.0;
                 if tokens.contains_key(&token) {
                     return Effect::Duplicate;
@@ -74,7 +74,7 @@ impl JoinTokens {
                 tokens.insert(token, JoinToken { expires_ms, used_by: None });
                 "made a token for a new server".into()
             }
-            Ok(EnrolEntry::Redeem { token, attempt, server })
+            EnrolEntry::Redeem { token, attempt, server }
                 if self.why_no_enrolment(now, &token, &attempt).is_none() =>
             {
                 if self.0.get_mut(&token).and_then(|it| it.used_by.replace(attempt)).is_some() {

@@ -6,13 +6,13 @@
 
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::V0_6;
-use super::{Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
+use super::{Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::{conversation, partner};
 use crate::domain::timestamp::AHEAD_MS_MAX;
-use crate::domain::{ChatText, Entry, Kind, Message};
+use crate::domain::{ChatText, Kind, Message};
 
 /// The session of these entries. Those of clients are hashes.
 const TIMER_SESSION: &str = "timer";
@@ -147,7 +147,7 @@ impl MarkEditor<'_> {
 
 impl ReplicatedStorage {
     /// Applies an entry that [is fired](is_fired).
-    pub(super) fn fire(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn fire(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
         if !self.edit_marks().take_timer(entry) {
             return Effect::Nothing;
         }

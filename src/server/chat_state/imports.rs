@@ -26,8 +26,8 @@ use super::{
 };
 use crate::domain::content::audit::Record;
 use crate::domain::content::import::{
-    EMOJI_UPLOADER, Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit,
-    Outline, PostKey, Readers, Runs, Survey,
+    EMOJI_UPLOADER, Fact, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline,
+    PostKey, Readers, Runs, Survey,
 };
 use crate::domain::content::quotation::QUOTE_TAG;
 use crate::domain::content::{Role, Topic};
@@ -111,12 +111,6 @@ impl Imports {
     }
 }
 
-/// The item of `entry`, if that is an IMPORT.
-pub(crate) fn item_of(entry: &Message) -> Option<ImportItem> {
-    let content = (entry.kind() == Kind::Import).then_some(&entry.content)?;
-    content.parse::<Import>().ok()?.items.pop()
-}
-
 /// The id of the message with this `key` in the room `source`.
 fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
     format!("{source}-{ms}.{rank}.{part}")
@@ -129,10 +123,10 @@ pub(crate) fn fingerprint_of(source: &str, key: PostKey) -> u64 {
 }
 
 impl Imports {
-    /// Makes sure that the root is in memory, if `entry` imports a reply.
-    pub(super) fn prepare_import(&self, messages: &MessageStorage, entry: &Message) -> Read<()> {
-        let Some(ImportItem::Post(post)) = item_of(entry) else { return Ok(()) };
-        let Some((room_id, root)) = self.root_of(messages, &post)? else { return Ok(()) };
+    /// Makes sure that the root is in memory, if `item` is a reply.
+    pub(super) fn prepare_import(&self, messages: &MessageStorage, item: &ImportItem) -> Read<()> {
+        let ImportItem::Post(post) = item else { return Ok(()) };
+        let Some((room_id, root)) = self.root_of(messages, post)? else { return Ok(()) };
         messages.prepare(Some(room_id), Needs::Entry(root))
     }
 
@@ -394,9 +388,9 @@ impl ReplicatedStorage {
     }
 
     /// Applies an operator's IMPORT at `seq`.
-    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
+    pub(super) fn import(&mut self, entry: &Message, item: ImportItem, seq: Index) -> Effect {
         use ImportItem as I;
-        let item = item_of(entry)
+        let item = Some(item)
             .filter(|it| self.now.has_rules(V0_4) || !matches!(it, I::Outline(..) | I::Limit(..)))
             .filter(|it| self.now.has_rules(V0_5) || !it.needs_migration());
         let Some(item) = item else { return Effect::Nothing };

@@ -21,7 +21,7 @@ use super::upgrade::RulesVersion::{V0_5, V0_6};
 use super::{Account, Denial, Noted, Now, PeopleEditor};
 use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, OwnAddress};
-use crate::domain::{Key, Message, Secret, Token, TokenId};
+use crate::domain::{Key, Secret, Token, TokenId};
 
 mod unread;
 mod words;
@@ -105,7 +105,7 @@ pub(crate) struct Mailbox {
 }
 
 /// A MAIL entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", content = "change", rename_all = "snake_case")]
 pub(crate) enum MailEntry {
     /// It is appended also for an unknown address, so that the answer takes the same time.
@@ -114,7 +114,7 @@ pub(crate) enum MailEntry {
     Of(String, Change),
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Change {
     Set {
@@ -345,10 +345,12 @@ impl Account {
 
 impl PeopleEditor<'_> {
     /// Applies a MAIL of `session`, or of an operator or a server.
-    pub(super) fn change_mail(&mut self, entry: &Message, session: Option<&str>) -> Noted {
+    pub(super) fn change_mail(&mut self, asked: MailEntry, session: Option<&str>) -> Noted {
         let now_ms = self.now.ms;
-        let parsed = entry.content.parse().ok().filter(|_| self.now.has_rules(V0_5));
-        let (name, change) = match parsed.ok_or(Denial::NotAllowed)? {
+        if !self.now.has_rules(V0_5) {
+            return Err(Denial::NotAllowed);
+        }
+        let (name, change) = match asked {
             MailEntry::Of(name, change) => (name, change),
             MailEntry::Forgot { email } => {
                 let found =

@@ -1,7 +1,7 @@
 //! The replicated state machine: messages and rooms, sessions with the ids of their messages, and accounts.
 //!
-//! The state is made of parts, each a type with private fields. [`apply`] passes an entry on to one of the [`editors`], which may change
-//! only some of them. [`rights`] answers who may do what.
+//! The state is made of parts, each a type with private fields. [`change`] decodes an entry. [`apply`] passes it on to one of the [`editors`],
+//! which may change only some of the parts. [`rights`] answers who may do what.
 //!
 //! | part | has | is changed by |
 //! |---|---|---|
@@ -40,6 +40,7 @@ pub(crate) mod archive;
 mod audit;
 pub(crate) mod certificates;
 mod chain;
+pub(crate) mod change;
 mod editors;
 mod effect;
 pub(crate) mod enrolment;
@@ -52,6 +53,7 @@ pub(crate) mod mail;
 pub(crate) mod marks;
 pub mod messages;
 mod names;
+mod needed_rules;
 #[cfg(not(feature = "sites"))]
 pub(crate) mod no_sites;
 mod overview;
@@ -70,10 +72,12 @@ pub(crate) mod settings;
 pub(crate) mod sites;
 mod snapshot;
 pub(crate) mod store;
+mod unreadable;
 pub(crate) mod upgrade;
 
 pub use crate::compat::effect::{Applied, Refusal};
 pub use accounts::{Account, Login};
+pub(crate) use change::{Change, Decoded};
 pub(crate) use editors::{MarkEditor, MessageEditor, PeopleEditor, RoomEditor};
 pub(crate) use effect::{Denial, Effect, Noted};
 #[doc(hidden)]
@@ -120,6 +124,8 @@ pub struct ReplicatedStorage {
     pub(crate) join_tokens: enrolment::JoinTokens,
     pub(crate) old_names: names::OldNames,
     chain: chain::Chain,
+    /// How many entries could not be decoded since this state was made or loaded. It is not replicated.
+    pub(crate) unreadable_entries: u64,
     /// The online sessions in the snapshot from which this state was loaded. The server takes them.
     pub(super) online: BTreeMap<String, Online>,
 }

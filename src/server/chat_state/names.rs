@@ -20,7 +20,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effect, Overview, ReplicatedStorage};
 use crate::domain::Message;
-use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named, partners};
 
 /// The `message_id` of an entry that converts names and keeps them apart.
@@ -121,12 +120,11 @@ impl<'a> Overview<'a> {
 
 impl ReplicatedStorage {
     /// A leader's term begins. Converts old names, if there are any.
-    pub(super) fn begin_term(&mut self, entry: &Message) -> Effect {
+    pub(super) fn begin_term(&mut self, entry: &Message, converts: bool) -> Effect {
         if entry.content.is_empty() {
             // Only the first release began its terms without a content.
             self.old_names.are_in_use.get_or_insert(true);
         }
-        let converts = entry.content.parse().is_ok_and(|start: TermStart| start.converts_names);
         if converts { self.convert_names(entry.message_id == KEEPS_APART) } else { Effect::Nothing }
     }
 

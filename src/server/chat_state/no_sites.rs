@@ -5,9 +5,9 @@ use std::slice::Iter;
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
 
 use super::store::Read;
-use super::{Effect, Now, ReplicatedStorage};
+use super::{Decoded, Effect, Now, ReplicatedStorage};
+use crate::domain::Index;
 use crate::domain::content::home::Link;
-use crate::domain::{Entry, Index, Message};
 
 pub(crate) const ABSENT: &str =
     "this cluster is a site, and this program was built without the feature sites";
@@ -26,11 +26,11 @@ impl Sites {
         true
     }
 
-    pub(super) fn first_group_number(&self, now: Now, _: &Message) -> Index {
+    pub(super) fn first_group_number(&self, now: Now, _: &Decoded) -> Index {
         now.index
     }
 
-    pub(super) fn stored_entries(&self) -> Iter<'_, Entry> {
+    pub(super) fn stored_entries(&self) -> Iter<'_, Decoded> {
         [].iter()
     }
 
@@ -83,20 +83,25 @@ impl Sites {
     }
 }
 
-pub(super) fn needs_rules_0_6(_: &Sites, _: &Message) -> bool {
-    false
-}
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct SiteEntry {}
 
-pub(super) fn is_quoting(_: &Message) -> bool {
-    false
+impl SiteEntry {
+    pub(super) fn needs_rules_0_6(&self, _: &Sites) -> bool {
+        false
+    }
+
+    pub(super) fn is_quoting(&self) -> bool {
+        false
+    }
 }
 
 impl ReplicatedStorage {
-    pub(super) fn prepare_for_sites(&self, _: &Entry) -> Read<()> {
+    pub(super) fn prepare_for_sites(&self, _: &SiteEntry) -> Read<()> {
         Ok(())
     }
 
-    pub(super) fn route(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn route(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
         self.carry_out(entry, before_ms)
     }
 

@@ -55,7 +55,7 @@ pub(crate) struct Progress {
 }
 
 /// A PUSH entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum PushEntry {
     /// From the server that was asked for the key. The first one counts.
@@ -123,9 +123,9 @@ impl Pushes {
         people: &People,
         now: Now,
         entry: &Message,
+        change: PushEntry,
         id: Option<&str>,
     ) -> Noted {
-        let Ok(change) = entry.content.parse() else { return Ok(false) };
         let (user, login) = (&entry.sender_id, id.and_then(|id| people.session(id)?.login));
         if matches!(change, PushEntry::Test) {
             return Ok(true);

@@ -11,7 +11,7 @@ use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
 use crate::domain::content::audit::Record;
 use crate::domain::content::settings::{Text, is_secret};
-use crate::domain::{ClusterId, Index, Message};
+use crate::domain::{ClusterId, Index};
 
 /// See the module.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -47,7 +47,7 @@ pub(crate) struct SiteLogins {
 }
 
 /// SETTINGS as an entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SettingsEntry {
     /// The version with which the change was checked. So neither a late entry nor a copy can undo a later change.
     pub(crate) version: Index,
@@ -68,11 +68,11 @@ impl ChatSettings {
     }
 
     /// Applies a SETTINGS.
-    pub(super) fn change(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
-        let parsed = entry.content.parse().ok().filter(|_| now.has_rules(V0_5));
-        let Some(SettingsEntry { version, choices }) = parsed else {
+    pub(super) fn change(&mut self, trail: &mut Trail, now: Now, entry: SettingsEntry) -> Effect {
+        let SettingsEntry { version, choices } = entry;
+        if !now.has_rules(V0_5) {
             return Effect::Refused(Denial::NotAllowed);
-        };
+        }
         if version != self.version {
             let is_made = choices.iter().all(|(name, new)| {
                 self.choices.get(name).is_some_and(|it| (&it.text, it.of) == (&new.text, new.of))
@@ -99,7 +99,6 @@ impl ChatSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
 
     #[test]
     fn a_late_change_undoes_nothing_and_a_repeat_succeeds() {
@@ -108,8 +107,7 @@ mod tests {
             (now.rules, now.index) = (if now.index > 0 { V0_5 } else { now.rules }, now.index + 1);
             let choice = Choice { stamp: now.index, text: Some(Text(text.into())), of: None };
             let entry = SettingsEntry { version, choices: [("retain".into(), choice)].into() };
-            let entry = Message::of(Kind::Settings, "").with_content(&entry);
-            settings.change(&mut Trail::default(), now, &entry)
+            settings.change(&mut Trail::default(), now, entry)
         };
         let refused = Effect::Refused(Denial::NotAllowed);
         assert_eq!(change(0, "1d"), refused, "before the migration");

@@ -1,8 +1,7 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
 use super::*;
-use crate::domain::content::TermStart;
-use crate::domain::content::{Deletion, Registration};
+use crate::domain::content::{Deletion, Registration, TermStart};
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Content, Entry, Kind, Message};
 
@@ -11,6 +10,7 @@ mod guests;
 mod members;
 mod random;
 mod rights;
+mod unreadable;
 mod upgrade;
 
 fn entry(seq: Index, message_type: Kind, session: &str, id: &str, at_ms: u64) -> Message {

@@ -19,20 +19,10 @@
 //! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations).
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};
-use super::imports::item_of;
-use super::messages::revisions::goes_to_room;
-use super::people::accounts::AccountEntry;
 use super::rooms::old_lists;
-use super::{Effect, Now, Overview, ReplicatedStorage};
-use crate::domain::content::Registration;
-use crate::domain::content::home::TeamChange;
-use crate::domain::content::import::ImportItem;
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::quotation::Reference;
-use crate::domain::content::timer::TimerRequest;
-use crate::domain::content::{AccessChange, AccountContent, FileSynced, Release, Role};
-use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Kind, Message};
+use super::{Effect, Now, ReplicatedStorage};
+use crate::domain::Kind;
+use crate::domain::content::Release;
 
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
@@ -67,101 +57,6 @@ impl RulesVersion {
             V0_7 => Some(Kind::Rules0_7),
         }
     }
-}
-
-impl Overview<'_> {
-    /// Whether a MIGRATE should precede `entry`. A chat whose rooms have no members can go back to an earlier version.
-    pub(crate) fn needs_migration(self, entry: &Message) -> bool {
-        let changes_members =
-            matches!(entry.kind(), Kind::Follow | Kind::Create | Kind::Invite | Kind::Import)
-                || entry.kind() == Kind::Kick && self.0.count_accounts() > 0;
-        let has_names =
-            || entry.kind() == Kind::Chat && self.0.people.mentions_by_display_name(entry);
-        !self.0.now.has_rules(V0_5)
-            && (self.0.now.has_rules(V0_4)
-                || changes_members
-                || has_names()
-                || makes_token(entry)
-                || self.needs_rules_0_7(entry)
-                || self.needs_upgrade(entry))
-    }
-
-    /// Whether a `RULES_0_6` should precede `entry`.
-    pub(crate) fn needs_rules_0_6(self, entry: &Message) -> bool {
-        match entry.kind() {
-            _ if self.0.now.has_rules(V0_6) => false,
-            Kind::Certificate | Kind::Login | Kind::Mail | Kind::Timer | Kind::Delivered => true,
-            Kind::Team => matches!(entry.content.parse(), Ok(TeamChange::Command { .. })),
-            Kind::Import => item_of(entry).is_some_and(|item| item.slack_id().is_some()),
-            Kind::Read => !self.0.sites.is_empty(),
-            Kind::Account if makes_token(entry) => true,
-            Kind::Room | Kind::Account => !self.0.sites.is_empty() && makes_private(entry),
-            Kind::Site => super::sites::needs_rules_0_6(&self.0.sites, entry),
-            Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
-                entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
-            }
-            _ => false,
-        }
-    }
-
-    /// Whether a `RULES_0_7` must precede `entry`, because that has a quotation.
-    pub(crate) fn needs_rules_0_7(self, entry: &Message) -> bool {
-        match entry.kind() {
-            _ if self.0.now.has_rules(V0_7) => false,
-            Kind::Chat => Reference::sent_in(entry.content.text()).is_some(),
-            Kind::Timer => entry.content.parse().as_ref().is_ok_and(TimerRequest::is_quoting),
-            Kind::Import => item_of(entry).is_some_and(|item| item.is_quoting()),
-            Kind::Site => super::sites::is_quoting(entry),
-            _ => false,
-        }
-    }
-
-    /// Whether a `RULES_0_7` should take the place of a `RULES_0_6`. Without it, version 0.6 can still read the data.
-    pub(crate) fn prefers_rules_0_7(self) -> bool {
-        self.0.people.has_programs()
-    }
-
-    /// Whether an UPGRADE should precede `entry`.
-    pub(crate) fn needs_upgrade(self, entry: &Message) -> bool {
-        use AccountContent::{Erase, Remove};
-        match entry.kind() {
-            _ if self.0.now.has_rules(V0_4) => false,
-            Kind::Chat => {
-                self.0.marks.has_new_mentions(&self.0.people, entry) || goes_to_room(entry)
-            }
-            Kind::Edit if self.0.marks.has_new_mentions(&self.0.people, entry) => true,
-            Kind::FileSynced => entry.content.parse().is_ok_and(|it: FileSynced| it.in_bucket),
-            _ if entry.rules().since >= Some(UPGRADE_SINCE) => true,
-            Kind::ClientJoin if super::accounts::factor::proof_in(entry).is_some() => true,
-            Kind::Account => entry.content.parse().is_ok_and(|it: AccountEntry| {
-                it.restricted || matches!(it.change, Remove { .. } | Erase { .. })
-            }),
-            Kind::Import => match item_of(entry) {
-                Some(ImportItem::Person(person)) => person.role == Role::Guest,
-                Some(ImportItem::Room(room)) => room.default,
-                item => item.is_some_and(|it| it.needs_upgrade()),
-            },
-            _ => KeyedId::parse(&entry.message_id).is_some(),
-        }
-    }
-}
-
-/// Whether `entry` makes a token or a webhook. A new one must not count as one from before version 0.6.
-fn makes_token(entry: &Message) -> bool {
-    entry.kind() == Kind::Account
-        && matches!(entry.content.parse(), Ok(AccountContent::Token { .. }))
-}
-
-/// Whether the ROOM or ACCOUNT `entry` makes an existing room private.
-fn makes_private(entry: &Message) -> bool {
-    if entry.kind() == Kind::Room {
-        let change: RoomChange = entry.content.parse().unwrap_or_default();
-        return change.private == Some(true) && !change.is_new;
-    }
-    matches!(
-        entry.content.parse(),
-        Ok(AccountContent::Access { change: AccessChange::Private, .. })
-    )
 }
 
 impl Now {

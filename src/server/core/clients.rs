@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::Accepts;
+use crate::domain::content::Wishes;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::core::connections::{LocalClient, Role};
@@ -33,7 +33,13 @@ impl Core {
     }
 
     /// Makes the connection of `request` that of its session. Its user may have logged in.
-    pub(crate) fn attach_client(&mut self, request: Request, logged_in: bool, may_return: bool) {
+    pub(crate) fn attach_client(
+        &mut self,
+        request: Request,
+        wishes: &Wishes,
+        logged_in: bool,
+        may_return: bool,
+    ) {
         let Request { conn, session, user, .. } = request;
         log::info!("{user} connected");
         let client = LocalClient {
@@ -44,11 +50,7 @@ impl Core {
             gaps: BTreeMap::new(),
         };
         self.clients.insert(session.into(), client);
-        let asks = |Accepts { accepts }| accepts.iter().any(|name| name == Kind::Presence.as_str());
-        if !(logged_in
-            && self.presence.entries.is_some()
-            && request.msg.content.parse().is_ok_and(asks))
-        {
+        if !(logged_in && self.presence.entries.is_some() && wishes.accepts(Kind::Presence)) {
             self.presence.watchers.of_everybody.insert(session.into());
         }
         if let Some(conn) = self.conns.get_mut(&conn) {

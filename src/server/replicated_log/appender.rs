@@ -7,15 +7,14 @@
 
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::timestamp::not_before;
-use crate::domain::webhook::OfWebhook;
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::upgrade::RulesVersion::V0_3;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
 use crate::server::chat_state::upgrade::{
     MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, UPGRADE_SINCE,
 };
-use crate::server::chat_state::{Overview, ReplicatedStorage};
+use crate::server::chat_state::{Change, Overview, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::sites::Epoch;
@@ -41,13 +40,13 @@ pub(crate) struct Appender<'a> {
 impl Appender<'_> {
     /// Appends an entry that the leader has made. `None` if the log cannot take it now, or this server does not lead.
     pub(crate) fn append_own(&mut self, entry: Message, step: &Step) -> Option<Index> {
-        (step.log.takes_more() && self.prepare_for(&entry, step))
+        (step.log.takes_more() && self.prepare_for(&entry, &Change::of(&entry), step))
             .then(|| self.stamp_and_append(entry, step))?
     }
 
     /// Appends the entries that must precede `entry`, and returns whether the log then has space for `entry`.
-    pub(super) fn prepare_for(&mut self, entry: &Message, step: &Step) -> bool {
-        self.upgrade_for(entry, step);
+    pub(super) fn prepare_for(&mut self, entry: &Message, change: &Change, step: &Step) -> bool {
+        self.upgrade_for(entry, change, step);
         self.begin_epoch(step);
         step.log.takes_more() && self.log.takes_proposals()
     }
@@ -83,15 +82,16 @@ impl Appender<'_> {
     }
 
     /// Appends the entries that switch on what `entry`, which follows, needs.
-    pub(crate) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
+    pub(crate) fn upgrade_for(&mut self, entry: &Message, change: &Change, step: &Step) {
         let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
-        let earlier = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
+        let needs = |version| state.needs_rules(version, entry, change);
+        let earlier = if needs(V0_5) && all_run(MIGRATE_SINCE) {
             Some((Kind::Migrate, "0.5"))
         } else {
-            (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
+            (needs(V0_4) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
         };
-        let needs_0_6 = state.needs_rules_0_6(entry);
-        let needs_0_7 = state.needs_rules_0_7(entry) || needs_0_6 && state.prefers_rules_0_7();
+        let needs_0_6 = needs(V0_6);
+        let needs_0_7 = needs(V0_7) || needs_0_6 && state.prefers_rules_0_7();
         let latest = if needs_0_7 && all_run(RULES_0_7_SINCE) {
             Some((Kind::Rules0_7, "0.7"))
         } else {
@@ -103,7 +103,11 @@ impl Appender<'_> {
             .chain(latest)
             .map(|(kind, version)| (upgrade(kind), version))
             .collect();
-        self.convert_for(upgrades.first().map_or(entry, |(first, _)| first), step);
+        if !self.storage.now.has_rules(V0_3)
+            && (!upgrades.is_empty() || self.needs_conversion(entry, change))
+        {
+            self.convert(step);
+        }
         for (upgrade, version) in upgrades {
             if let Some(index) = self.log.propose(upgrade, step) {
                 log::info!("from entry {index} on the log needs version {version}");
@@ -111,24 +115,17 @@ impl Appender<'_> {
         }
     }
 
-    /// Appends the first conversion if `entry`, which follows, needs the rules of version 0.3. A second one does no harm.
-    fn convert_for(&mut self, entry: &Message, step: &Step) {
+    /// Whether `entry` needs the rules of version 0.3, which begin with the first conversion. A second one does no harm.
+    fn needs_conversion(&self, entry: &Message, change: &Change) -> bool {
         let is_new_chat = || {
-            (target_of(entry).is_some()
+            (target_of(entry, change).is_some()
                 || KeyedId::parse(&entry.message_id).is_some()
                 || self.storage.count_accounts() > 0
                     && !self.storage.people.mentioned_accounts(entry).is_empty())
                 && self.log.why_not_all_run(STORE_SINCE).is_none()
         };
-        let is_webhook = || {
-            entry.kind() == Kind::Account
-                && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
-        };
-        if !self.storage.now.has_rules(V0_3)
-            && (entry.rules().since.is_some() || is_new_chat() || is_webhook())
-        {
-            self.convert(step);
-        }
+        let is_webhook = matches!(change, Change::Account(order) if order.webhook.is_some());
+        entry.rules().since.is_some() || is_webhook || is_new_chat()
     }
 
     fn convert(&mut self, step: &Step) {

@@ -14,7 +14,7 @@ use super::queries::history::could_join;
 use super::{LogEngine, is_used, keep_while_used, settings, sites};
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
-    OrderStatus, Position, Presence, Release, Rule, Welcome,
+    OrderStatus, Position, Presence, Release, Rule, Welcome, Wishes,
 };
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
@@ -44,14 +44,20 @@ impl Engine for LogEngine {
         self.log.waits_for().or_else(|| self.blocks.waits_for_block())
     }
 
-    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
+    fn admit(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        join: &ClientJoin,
+        wishes: &Wishes,
+    ) -> Handled<bool> {
         let Request { session, msg, step, .. } = request;
         if has_outlived_token(&self.storage, session, step) {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
         sites::must_be_at_home(self, request)?;
         self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
-            .inspect(|_| self.listeners.add(request))
+            .inspect(|_| self.listeners.add(request.conn, wishes))
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -335,6 +341,7 @@ impl Engine for LogEngine {
         status.wait_cause = waits_for.is_some().then_some(cause);
         status.order = Some(OrderStatus { waits_for, ..self.log.status() });
         status.operation.team = self.storage.people.team_name().into();
+        status.operation.unreadable_entries = self.storage.unreadable_entries;
         status.logins = Some(self.logins.status());
         status.sign_on = self.services.sign_on.status(core);
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
 use serde_json::json;
 
 use super::commands::audit::note_visit;
 use super::queries::events::EventReaders;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
-use crate::domain::content::{Accepts, Liveness, ServerStatus, Visits};
+use crate::domain::content::{Liveness, ServerStatus, Wishes};
 use crate::domain::{Frame, Index, Kind, Message, NodeId};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::messages::revisions::as_update;
@@ -18,17 +17,6 @@ use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::{Core, Request};
 use crate::server::step::Step;
 
-/// CLIENT_JOIN, beside [`Accepts`].
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Wishes {
-    /// Whether the client acts on changes. A history then has them also for the messages that it sends in their present state.
-    all_changes: bool,
-    /// Whether each message of an answer has an UPDATE with its [context](crate::domain::content::bots::Context).
-    context: bool,
-}
-
-/// Who is told of news.
 #[derive(Debug, Default)]
 pub(super) struct Listeners {
     /// The connections that accept some of these notices.
@@ -47,19 +35,14 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    /// Notes what the CLIENT_JOIN `request` accepts.
-    pub(super) fn add(&mut self, request: Request) {
-        let Accepts { accepts } = request.msg.content.parse().unwrap_or_default();
-        if request.msg.content.parse().is_ok_and(|Visits { visits }| visits) {
-            self.visitors.insert(request.conn);
-        }
-        let Wishes { all_changes, context } = request.msg.content.parse().unwrap_or_default();
-        self.of_all_changes.extend(all_changes.then_some(request.conn));
-        self.of_context.extend(context.then_some(request.conn));
-        let is_named = |it: &&Kind| accepts.iter().any(|name| name == it.as_str());
-        if !accepts.is_empty() {
-            self.accepted
-                .insert(request.conn, Kind::ALL.iter().filter(is_named).copied().collect());
+    /// Notes the `wishes` in the CLIENT_JOIN of `conn`.
+    pub(super) fn add(&mut self, conn: ConnId, wishes: &Wishes) {
+        self.visitors.extend(wishes.visits.then_some(conn));
+        self.of_all_changes.extend(wishes.all_changes.then_some(conn));
+        self.of_context.extend(wishes.context.then_some(conn));
+        if !wishes.accepts.is_empty() {
+            let accepted = Kind::ALL.iter().copied().filter(|kind| wishes.accepts(*kind));
+            self.accepted.insert(conn, accepted.collect());
         }
     }
 

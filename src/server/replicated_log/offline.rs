@@ -8,11 +8,11 @@
 //!
 //! The last entries of a log may not be committed. They count here, as they do after `--recover`.
 
-use crate::domain::content::{FileSynced, MembersContent};
+use crate::domain::content::MembersContent;
 use crate::domain::{
     ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
 };
-use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::{Change, ReplicatedStorage};
 use crate::server::consensus::founding::disks::Disks;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::settings::RaftTiming;
@@ -267,8 +267,10 @@ impl OfflineLog {
 
     /// The files of the snapshot, and those that were synced later, without their messages. It applies no entry.
     pub(crate) fn named_files(&self) -> NeededFiles {
-        let synced = self.entries.iter().filter(|it| it.kind() == Kind::FileSynced);
-        let synced = synced.filter_map(|it| it.content.parse::<FileSynced>().ok());
+        let synced = self.entries.iter().filter_map(|entry| {
+            let Change::FileSynced(synced) = Change::of(entry) else { return None };
+            Some(synced)
+        });
         let ids =
             self.state.files.needed_files().into_keys().chain(synced.map(|it| (it.file, it.hash)));
         ids.map(|id| (id, None)).collect()
@@ -277,13 +279,14 @@ impl OfflineLog {
     /// The contents of a data folder that has this log instead of the one in `stored`.
     pub fn replace_log_of(self, stored: Stored) -> Stored {
         // The term, the vote and the first members stay. The notes about the disks of the old cluster do not.
-        let stays = |record: &Message| match record.kind() {
-            Kind::RequestVote => true,
-            Kind::Members if record.seq.is_none() => {
+        let stays = |record: &Message| {
+            if record.seq.is_some() {
+                record.kind() == Kind::RequestVote
+            } else if record.kind() == Kind::Members {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
+            } else {
+                record.kind() == Kind::RequestVote || matches!(Change::of(record), Change::Rules(_))
             }
-            Kind::Upgrade | Kind::Migrate | Kind::Rules0_6 | Kind::Rules0_7 => record.seq.is_none(),
-            _ => false,
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));
         let records = stored.records.into_iter().filter(stays).chain(entries).collect();

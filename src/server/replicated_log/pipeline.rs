@@ -6,7 +6,8 @@
 //!   client ◀── answer
 //! ```
 //!
-//! It is the same for all commands. What differs is in their [handlers](super::commands::Handler).
+//! It is the same for all commands. The leader [decodes](Change) an entry before it appends it, and each server does when it is committed.
+//! What differs is in their [handlers](super::commands::Handler).
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -19,9 +20,9 @@ use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::ids::partners;
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
-use crate::domain::{Entry, Index, Message, NodeId, RequestError};
+use crate::domain::{Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
-use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
+use crate::server::chat_state::{Change, Decoded, Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
@@ -46,12 +47,12 @@ pub(super) struct Pipeline {
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).
     acked_early: Index,
     /// The committed entries that are not applied yet, because the first one waits for a block of the history.
-    unapplied: VecDeque<Entry>,
+    unapplied: VecDeque<Decoded>,
 }
 
 /// An entry that has just been applied.
 pub(super) struct Committed<'a> {
-    pub(super) entry: &'a Entry,
+    pub(super) entry: &'a Decoded,
     /// Its effect.
     pub(super) applied: Effect,
     /// Whether a client here waits for it.
@@ -62,7 +63,7 @@ pub(super) struct Committed<'a> {
 
 impl Committed<'_> {
     /// For an entry that stands for another `entry`, with the effect `applied`.
-    pub(super) fn as_if<'b>(&'b mut self, entry: &'b Entry, applied: Effect) -> Committed<'b> {
+    pub(super) fn as_if<'b>(&'b mut self, entry: &'b Decoded, applied: Effect) -> Committed<'b> {
         Committed { entry, applied, is_awaited: false, step: self.step, unsent: self.unsent }
     }
 
@@ -80,7 +81,7 @@ impl Committed<'_> {
         let Unsent { receivers, frames, .. } = &mut *self.unsent;
         let receivers = receivers.get_or_insert_with(|| {
             let room_id = &self.entry.room_id;
-            let is_next = |it: &&Entry| it.room_id == *room_id && it.rules().in_history;
+            let is_next = |it: &&Decoded| it.room_id == *room_id && it.rules().in_history;
             let count = 1 + engine.pipeline.unapplied.iter().take_while(is_next).count();
             *frames = Frames::with_capacity(count, ENVELOPE_BYTES);
             if partners(room_id).is_none() {
@@ -222,11 +223,14 @@ impl LogEngine {
         let is_unknown = self.pipeline.recent.has_forgotten(&msg);
         if self.pipeline.intake.drops(from, &msg, is_unknown)
             || self.pipeline.is_superseded(&self.storage, &self.log, &msg)
-            || !(handler_of(&msg).append)(self, &mut msg)
         {
             return true;
         }
-        if !self.appender().prepare_for(&msg, step) {
+        let mut change = Change::of(&msg);
+        if !(handler_of(&msg).append)(self, &mut msg, &mut change) {
+            return true;
+        }
+        if !self.appender().prepare_for(&msg, &change, step) {
             self.pipeline.intake.refused(from);
             return false;
         }
@@ -249,7 +253,8 @@ impl LogEngine {
         let (before, mut unsent) = (self.storage.applied(), Unsent::default());
         self.pipeline.unapplied.retain(|entry| entry.seq > Some(before));
         if self.pipeline.unapplied.is_empty() {
-            self.pipeline.unapplied = self.log.take_committed().into();
+            self.pipeline.unapplied =
+                self.log.take_committed().into_iter().map(Decoded::from).collect();
         }
         while let Some(entry) = self.next_prepared() {
             let _applying = Applying(entry.seq.unwrap_or_default());
@@ -267,7 +272,7 @@ impl LogEngine {
     }
 
     /// The next committed entry, unless it needs a block that is not in memory.
-    fn next_prepared(&mut self) -> Option<Entry> {
+    fn next_prepared(&mut self) -> Option<Decoded> {
         let missed =
             self.pipeline.unapplied.front().and_then(|next| self.storage.prepare(next).err());
         self.blocks.awaited = missed.map(|miss| miss.0);
@@ -286,13 +291,17 @@ impl LogEngine {
                 && self.storage.session(session).is_some()
                 && let Some(Outgoing { conn, .. }) = self.forwards.done(session, message_id)
             {
-                self.acknowledge(core, &Answer { conn, entry, applied: Effect::Stored }, step);
+                self.acknowledge(
+                    core,
+                    &Answer { conn, entry: entry.into(), applied: Effect::Stored },
+                    step,
+                );
             }
         }
     }
 
     /// Applies a committed entry. Entries of a room's history leave their frames and answers in `unsent`.
-    fn apply(&mut self, core: &mut Core, entry: &Entry, unsent: &mut Unsent, step: &Step) {
+    fn apply(&mut self, core: &mut Core, entry: &Decoded, unsent: &mut Unsent, step: &Step) {
         let (handler, in_history) = (handler_of(entry), entry.rules().in_history);
         if !in_history || unsent.room_id != entry.room_id {
             self.send_applied(core, unsent, step);

@@ -3,7 +3,7 @@
 //! A request that cannot be handled yet (no leader, or the room's history is not here) changes nothing and is retried
 //! later. So each handler checks everything before it changes anything.
 
-use crate::domain::content::{Accepts, ClientHeartbeat, ClientJoin, Leave, Welcome};
+use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome, Wishes};
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::{check_name, missing, parse};
 use crate::domain::{Content, Kind, RequestError, Secret};
@@ -37,6 +37,7 @@ impl ServerNode {
     pub(super) fn handle_client_join(&mut self, request: Request) -> Handled {
         let Request { conn, msg, step, .. } = request;
         let join: ClientJoin = parse(msg)?;
+        let wishes: Wishes = parse(msg).unwrap_or_default();
         let by_address = self.login_by_address(request, &join)?;
         if by_address.is_none() {
             check_name(msg, "user name", &msg.sender_id)?;
@@ -63,11 +64,11 @@ impl ServerNode {
             let message_id = msg.message_id.clone();
             return Err(RequestError::TooManyConnections { message_id, reason }.into());
         }
-        let logged_in = self.engine.admit(&mut self.core, request, &join)?;
+        let logged_in = self.engine.admit(&mut self.core, request, &join, &wishes)?;
         self.core.take_session(session, step);
         // Events about earlier connections of the session must not end what begins now.
         self.handle_events(step);
-        self.core.attach_client(request, logged_in, may_return);
+        self.core.attach_client(request, &wishes, logged_in, may_return);
         if !logged_in && !self.core.takes_guests() {
             // Guests were allowed when its login began.
             self.core.end_guests(step);
@@ -89,9 +90,7 @@ impl ServerNode {
         self.engine.welcome(&self.core, session, &join, &mut welcome);
         let (chat_url, user) =
             (self.core.settings.chat_url.as_deref(), by_address.as_ref().map(|_| user));
-        let Accepts { accepts } = msg.content.parse().unwrap_or_default();
-        let tells_changes =
-            welcome.log_time.is_some() && accepts.iter().any(|name| name == Kind::Status.as_str());
+        let tells_changes = welcome.log_time.is_some() && wishes.accepts(Kind::Status);
         let welcome = NamedWelcome { welcome, chat_url, user, tells_changes };
         request.send(&self.core.ack(msg).with_content(&welcome));
         Ok(())

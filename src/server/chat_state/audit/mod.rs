@@ -10,9 +10,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Now, People, Rights};
+use crate::domain::Index;
 use crate::domain::content::Role;
 use crate::domain::content::audit::Record;
-use crate::domain::{Index, Message};
 
 pub(crate) mod acts;
 
@@ -77,8 +77,7 @@ impl Trail {
     }
 
     /// Applies an AUDIT.
-    pub(super) fn note_record(&mut self, entry: &Message) -> Effect {
-        let Ok(record) = entry.content.parse::<Record>() else { return Effect::Nothing };
+    pub(super) fn note_record(&mut self, record: Record) -> Effect {
         if record.act != VISIT || !self.has_visited(&record.by, &record.room, self.now.ms) {
             self.push(record);
         }

@@ -34,7 +34,7 @@ pub(crate) const NAME_BYTES_MAX: usize = 255;
 pub(crate) const OF_MESSAGE_MAX: usize = 10;
 
 /// UPLOAD as an entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Reservation {
     #[serde(flatten)]
     pub(crate) upload: Upload,

@@ -7,7 +7,7 @@ use super::{
     COUNTED_BYTES_LEAST, Files, HELD, KnownFile, OF_MESSAGE_MAX, Owner, RESERVED_MS, Reservation,
     Waiting,
 };
-use crate::domain::content::{FileNumber, FileSynced, SharedFile, Upload};
+use crate::domain::content::{FileSynced, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::people::cards::PHOTO_BYTES_MAX;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
@@ -20,9 +20,9 @@ impl Files {
         people: &People,
         now: Now,
         entry: &Message,
+        Reservation { upload, quota }: Reservation,
         seq: Index,
     ) -> Noted {
-        let Ok(Reservation { upload, quota }) = entry.content.parse() else { return Ok(false) };
         let (user, size) = (entry.sender_id.clone(), upload.size);
         let payer = if people.has_account(&user) { user.clone() } else { String::new() };
         let own = self.by_number.values().filter(|file| file.payer == payer && !file.is_imported);
@@ -90,9 +90,8 @@ impl Files {
     }
 
     /// Applies a CANCEL_UPLOAD.
-    pub(crate) fn cancel_upload(&mut self, people: &People, entry: &Message) -> Noted {
-        let Ok(FileNumber { file }) = entry.content.parse() else { return Ok(false) };
-        if self.upload_of(people, &entry.sender_id, file).ok_or(Denial::NoFile)?.until_ms == HELD {
+    pub(crate) fn cancel_upload(&mut self, people: &People, user: &str, file: Index) -> Noted {
+        if self.upload_of(people, user, file).ok_or(Denial::NoFile)?.until_ms == HELD {
             return Ok(false);
         }
         self.remove(file);
@@ -109,10 +108,8 @@ impl Files {
     }
 
     /// Applies a FILE_SYNCED. The first hash of a file counts.
-    pub(crate) fn note_synced(&mut self, now: Now, entry: &Message) -> bool {
-        let Ok(FileSynced { file, hash, media, node, in_bucket }) = entry.content.parse() else {
-            return false;
-        };
+    pub(crate) fn note_synced(&mut self, now: Now, synced: FileSynced) -> bool {
+        let FileSynced { file, hash, media, node, in_bucket } = synced;
         let Some(known) = self.by_number.get_mut(&file).map(Arc::make_mut) else {
             return false;
         };

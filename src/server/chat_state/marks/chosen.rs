@@ -60,8 +60,7 @@ impl Marks {
 
 impl MarkEditor<'_> {
     /// Applies a MARK. The sender's server has checked that the message exists.
-    pub(crate) fn mark(&mut self, entry: &Message) -> Noted {
-        let Ok(Mark { mark, index, remove }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn mark(&mut self, entry: &Message, Mark { mark, index, remove }: Mark) -> Noted {
         let (user, room_id) = (&*entry.sender_id, &*entry.room_id);
         if !self.rights().is_reader(user, room_id) {
             return Err(Denial::NO_READER);

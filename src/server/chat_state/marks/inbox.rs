@@ -10,31 +10,23 @@ use super::Marks;
 use crate::domain::content::{Edit, InboxItem, Notify, ReadThread, Reason};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::domain::{Index, Message};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
 const ITEMS_MAX: usize = 200;
 
 impl Marks {
-    /// Whether version 0.3 may fill the inboxes otherwise for the CHAT or EDIT `entry`.
-    pub(crate) fn has_new_mentions(&self, people: &People, entry: &Message) -> bool {
-        if people.accounts().is_empty() {
-            return false;
-        }
-        if entry.kind() == Kind::Chat {
-            let text = ChatText::parse(entry.content.text()).text;
-            return people.mentions_by_rules(text, V0_4) != people.mentions_by_rules(text, V0_3);
-        }
-        entry.content.parse().is_ok_and(|Edit { index, text }| {
-            text.contains(['@', '＠']) || !self.items_at(index).is_empty()
-        })
+    /// Whether version 0.3 may fill the inboxes otherwise for `edit`.
+    pub(crate) fn changes_mentions(&self, people: &People, edit: &Edit) -> bool {
+        !people.accounts().is_empty()
+            && (edit.text.contains(['@', '＠']) || !self.items_at(edit.index).is_empty())
     }
 
     /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
@@ -64,9 +56,12 @@ impl Marks {
     }
 
     /// Applies a READ_THREAD.
-    pub(crate) fn read_thread(&mut self, entry: &Message) -> bool {
-        let Ok(ReadThread { index, up_to }) = entry.content.parse() else { return false };
-        self.mark_read(&entry.sender_id, |item| item.thread == Some(index) && item.index <= up_to)
+    pub(crate) fn read_thread(
+        &mut self,
+        user: &str,
+        ReadThread { index, up_to }: ReadThread,
+    ) -> bool {
+        self.mark_read(user, |item| item.thread == Some(index) && item.index <= up_to)
     }
 
     /// The message at `index` was deleted.

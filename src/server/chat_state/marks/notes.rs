@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Marks;
 use crate::domain::Message;
-use crate::domain::content::{Away, ReadMarker};
+use crate::domain::content::ReadMarker;
 use crate::server::chat_state::MarkEditor;
 
 /// The room of the marker that says until when a user's clients without positions have received messages.
@@ -36,12 +36,11 @@ impl Marks {
         self.notes.insert(user, notes);
     }
 
-    pub(crate) fn set_away(&mut self, entry: &Message) -> bool {
-        let Ok(Away { text }) = entry.content.parse() else { return false };
-        let known = self.user_notes(&entry.sender_id).map_or("", |notes| &notes.away);
+    pub(crate) fn set_away(&mut self, user: &str, text: String) -> bool {
+        let known = self.user_notes(user).map_or("", |notes| &notes.away);
         let is_news = known != text;
         if is_news {
-            self.change_notes(&entry.sender_id, |notes| notes.away = text);
+            self.change_notes(user, |notes| notes.away = text);
         }
         is_news
     }
@@ -79,8 +78,7 @@ impl Marks {
 }
 
 impl MarkEditor<'_> {
-    pub(crate) fn set_read(&mut self, entry: &Message) -> bool {
-        let Ok(ReadMarker { until }) = entry.content.parse() else { return false };
+    pub(crate) fn set_read(&mut self, entry: &Message, ReadMarker { until }: ReadMarker) -> bool {
         self.end_unread_mark(&entry.sender_id, &entry.room_id);
         // Otherwise later messages would never count as unread.
         let until = until.min(self.now.ms);

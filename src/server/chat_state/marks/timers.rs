@@ -54,22 +54,27 @@ impl Marks {
     }
 
     /// Applies a TIMER at the log time `now_ms`.
-    pub(crate) fn change_timer(&mut self, entry: &Message, now_ms: u64) -> Noted {
+    pub(crate) fn change_timer(
+        &mut self,
+        entry: &Message,
+        change: TimerRequest,
+        now_ms: u64,
+    ) -> Noted {
         let before = self.timers(&entry.sender_id);
         let mut timers = before.to_vec();
         let find = |id: &str| before.iter().position(|it| it.id == id).ok_or(Denial::NoTimer);
-        match entry.content.parse() {
-            Ok(TimerRequest::Set(timer)) => {
+        match change {
+            TimerRequest::Set(timer) => {
                 timers.retain(|it| it.id != timer.id);
                 timers.push(Timer { room_id: entry.room_id.clone(), set_ms: now_ms, ..timer });
             }
-            Ok(TimerRequest::Change { id, at, text }) => {
+            TimerRequest::Change { id, at, text } => {
                 let timer = &mut timers[find(&id)?];
                 timer.at = at.unwrap_or(timer.at);
                 text.into_iter().for_each(|text| timer.text = text);
             }
-            Ok(TimerRequest::Cancel { id }) => _ = timers.remove(find(&id)?),
-            Ok(TimerRequest::List) | Err(_) => return Ok(false),
+            TimerRequest::Cancel { id } => _ = timers.remove(find(&id)?),
+            TimerRequest::List => return Ok(false),
         }
         let bytes = |all: &[Timer]| all.iter().map(|it| it.text.len()).sum::<usize>();
         if timers.len() > TIMERS_MAX.max(before.len())

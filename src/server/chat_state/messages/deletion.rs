@@ -14,22 +14,21 @@ use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
 use crate::server::chat_state::{Denial, Effect, MessageEditor, People};
 
 impl MessageStorage {
-    /// What applying `entry` reads, and in which room, if it is a DELETE.
-    pub(crate) fn needs_of_deletion<'a>(
+    /// What applying the DELETE `entry` reads in its room.
+    pub(crate) fn needs_of_deletion(
         &self,
         people: &People,
-        entry: &'a Message,
-    ) -> Option<(Option<&'a str>, Needs)> {
-        let deletion: Deletion =
-            (entry.kind() == Kind::Delete).then(|| entry.content.parse().ok())??;
+        entry: &Message,
+        deletion: &Deletion,
+    ) -> Option<Needs> {
         // A message without an index is in memory, but the root of its thread may not be.
         let in_memory = || {
             let (user, session) = (&*entry.sender_id, entry.session.as_deref()?);
             let key = Key::Id { user, message_id: &deletion.target };
             let found = self.find(&entry.room_id, key).ok()?;
-            Self::choose(people, found, &deletion, (session, user))?.1.seq
+            Self::choose(people, found, deletion, (session, user))?.1.seq
         };
-        Some((Some(&entry.room_id), Needs::Entry(deletion.index.or_else(in_memory)?)))
+        deletion.index.or_else(in_memory).map(Needs::Entry)
     }
 
     /// The message that `deletion` means among those `found` with its id, and whether it belongs to this session of this user.
@@ -73,8 +72,13 @@ impl MessageStorage {
 
 impl MessageEditor<'_> {
     /// Applies the DELETE at `seq`, which the session `id` has sent.
-    pub(crate) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
-        let Ok(deletion) = entry.content.parse::<Deletion>() else { return Effect::Nothing };
+    pub(crate) fn delete(
+        &mut self,
+        entry: &Message,
+        deletion: &Deletion,
+        seq: Index,
+        id: &str,
+    ) -> Effect {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if let Err(denial) = self.rights().check_writing(id, user, room_id) {
             return Effect::Refused(denial);
@@ -91,7 +95,7 @@ impl MessageEditor<'_> {
         // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
         let moderated =
             named.filter(|_| partners(room_id).is_none() && self.rights().moderates(id, room_id));
-        let target = MessageStorage::choose(self.people, found, &deletion, (id, user));
+        let target = MessageStorage::choose(self.people, found, deletion, (id, user));
         let (place, author) = match (target, moderated) {
             (Some((true, said)), _) | (_, Some(said)) => {
                 (said.seq.unwrap_or_default(), said.sender_id)

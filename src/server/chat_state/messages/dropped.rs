@@ -4,37 +4,32 @@ use serde::{Deserialize, Serialize};
 
 use super::details::Details;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{Index, Message};
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::store::{MessageStore, Needs};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::{Effect, MessageEditor};
+use crate::server::chat_state::{Change, Effect, MessageEditor};
 
 /// The old messages that `entry` drops, and their room; no room means all rooms.
 pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
-    match entry.kind() {
-        Kind::Forget => Some((None, entry.content.parse().ok()?)),
-        Kind::Erase => match entry.content.parse() {
-            Ok(Erase::Old(forget)) => Some((Some(&entry.room_id), forget)),
-            _ => None,
-        },
-        _ => None,
+    Change::of(entry).dropped(&entry.room_id)
+}
+
+impl Change {
+    /// The same for this change in `room_id`.
+    pub(crate) fn dropped<'a>(&self, room_id: &'a str) -> Option<(Option<&'a str>, Forget)> {
+        let (Self::Forget(forget) | Self::Erase(Erase::Old(forget))) = self else { return None };
+        Some((matches!(self, Self::Erase(_)).then_some(room_id), forget.clone()))
     }
 }
 
-/// What applying `entry` at `seq` reads, and in which room, if it is a FORGET or an ERASE.
-pub(crate) fn needs_of_dropping(entry: &Message, seq: Index) -> Option<(Option<&str>, Needs)> {
-    if let Some((room_id, forget)) = dropped_by(entry) {
-        return Some((room_id, Needs::Forgetting(forget.up_to.min(seq))));
-    }
-    match (entry.kind() == Kind::Erase).then(|| entry.content.parse())? {
-        Ok(Erase::Message(index)) => Some((Some(&entry.room_id), Needs::Entry(index))),
-        _ => None,
-    }
+/// What applying `forget` at `seq` reads.
+pub(crate) fn needs_of_forgetting(forget: &Forget, seq: Index) -> Needs {
+    Needs::Forgetting(forget.up_to.min(seq))
 }
 
 /// An ERASE that removes the reactions of a user from a row of its room: a message, or the note of a reaction.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct EraseReactions {
     pub(crate) reactions_of: String,
     pub(crate) index: Index,
@@ -52,45 +47,26 @@ impl super::MessageStorage {
 }
 
 impl MessageEditor<'_> {
-    /// Applies the FORGET or ERASE at `seq`.
-    pub(crate) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Effect {
-        if let Some((room_id, Forget { up_to, until_ms })) = dropped_by(entry) {
-            self.messages.forget(room_id, up_to.min(seq));
-            self.files.drop_messages(room_id, 0, up_to.min(seq));
-            self.messages.forgotten_ms = self.messages.forgotten_ms.max(until_ms);
-            return Effect::Nothing;
-        }
-        if let Ok(erase) = entry.content.parse()
-            && self.now.has_rules(V0_4)
-            && entry.kind() == Kind::Erase
-        {
-            return self.erase_reactions(&entry.room_id, &erase, seq);
-        }
-        match entry.content.parse() {
-            _ if entry.kind() != Kind::Erase => {}
-            Ok(Erase::Message(index)) if self.messages.delete(&entry.room_id, index, seq) => {
-                return Effect::Deleted(index);
-            }
-
-            _ => {}
-        }
+    /// Applies the FORGET or ERASE at `seq` that drops the old messages of `room_id`, or of all rooms.
+    pub(crate) fn forget(&mut self, room_id: Option<&str>, forget: Forget, seq: Index) -> Effect {
+        self.messages.forget(room_id, forget.up_to.min(seq));
+        self.files.drop_messages(room_id, 0, forget.up_to.min(seq));
+        self.messages.forgotten_ms = self.messages.forgotten_ms.max(forget.until_ms);
         Effect::Nothing
     }
 
     /// Applies the FORGET at `seq` to all rooms but the `spared` ones.
-    pub(crate) fn drop_all_but(
+    pub(crate) fn forget_all_but(
         &mut self,
         spared: &Retentions,
-        entry: &Message,
+        forget: Forget,
         seq: Index,
     ) -> Effect {
-        if let Some((_, Forget { up_to, until_ms })) = dropped_by(entry) {
-            let (up_to, is_dropped) =
-                (up_to.min(seq), |room_id: &str| !spared.contains_key(room_id));
-            self.messages.forget_where(is_dropped, up_to);
-            self.files.drop_messages_where(is_dropped, 0, up_to);
-            self.messages.forgotten_ms = self.messages.forgotten_ms.max(until_ms);
-        }
+        let (up_to, is_dropped) =
+            (forget.up_to.min(seq), |room_id: &str| !spared.contains_key(room_id));
+        self.messages.forget_where(is_dropped, up_to);
+        self.files.drop_messages_where(is_dropped, 0, up_to);
+        self.messages.forgotten_ms = self.messages.forgotten_ms.max(forget.until_ms);
         Effect::Nothing
     }
 
@@ -101,6 +77,9 @@ impl MessageEditor<'_> {
         erase: &EraseReactions,
         seq: Index,
     ) -> Effect {
+        if !self.now.has_rules(V0_4) {
+            return Effect::Nothing;
+        }
         let (user, index) = (&erase.reactions_of, erase.index);
         let mut details = self.messages.details(room_id, index).expect("the entry was prepared");
         if !details.has_reaction_of(user) {

@@ -76,8 +76,7 @@ impl MessageStorage {
 
 impl MessageEditor<'_> {
     /// Applies a PIN of the session `id`.
-    pub(crate) fn pin(&mut self, entry: &Message, id: &str) -> Noted {
-        let Ok(Pin { index, remove }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn pin(&mut self, entry: &Message, Pin { index, remove }: Pin, id: &str) -> Noted {
         let ((said, details), room_id) = (self.to_change(entry, id, index)?, &entry.room_id);
         if details.pinned != remove {
             return Ok(false);

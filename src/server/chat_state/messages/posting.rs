@@ -1,7 +1,6 @@
 //! CHAT: a new message.
 
 use super::details::Details;
-use crate::domain::content::TopicChange;
 use crate::domain::content::quotation::Reference;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
@@ -49,10 +48,9 @@ impl MessageEditor<'_> {
     }
 
     /// Tells in the history of its room that the TOPIC `entry` has changed the topic.
-    pub(crate) fn tell_topic(&mut self, entry: &Message) {
-        let Ok(TopicChange { text }) = entry.content.parse() else { return };
+    pub(crate) fn tell_topic(&mut self, entry: &Message, text: &str) {
         let mut said = entry.clone();
-        said.set(Kind::Chat, Content::Text(ChatText::new(TextKind::Topic, &text).to_string()));
+        said.set(Kind::Chat, Content::Text(ChatText::new(TextKind::Topic, text).to_string()));
         self.messages.store(self.now.index, &said, self.now.ms);
     }
 }

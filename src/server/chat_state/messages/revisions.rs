@@ -9,7 +9,7 @@ use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::{Denial, MessageEditor, Noted, Rights};
+use crate::server::chat_state::{Change, Decoded, Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
 pub(crate) const EMOJI_MAX: usize = 50;
@@ -21,15 +21,15 @@ const REPLIES_MAX: usize = 5000;
 const PARTICIPANTS_MAX: usize = 100;
 
 /// The index of the earlier message that `entry` changes, or replies to.
-pub(crate) fn target_of(entry: &Message) -> Option<Index> {
-    match entry.kind() {
-        Kind::Edit => entry.content.parse().ok().map(|it: Edit| it.index),
-        Kind::React => entry.content.parse().ok().map(|it: React| it.index),
-        Kind::Pin => entry.content.parse().ok().map(|it: Pin| it.index),
-        Kind::Erase => entry.content.parse().ok().map(|it: EraseReactions| it.index),
-        Kind::Chat => ChatText::parse(entry.content.text()).reply_to(),
-        _ => None,
+pub(crate) fn target_of(entry: &Message, change: &Change) -> Option<Index> {
+    if let Change::Edit(Edit { index, .. })
+    | Change::React(React { index, .. })
+    | Change::Pin(Pin { index, .. })
+    | Change::EraseReactions(EraseReactions { index, .. }) = change
+    {
+        return Some(*index);
     }
+    matches!(change, Change::Chat).then(|| ChatText::parse(entry.content.text()).reply_to())?
 }
 
 /// Whether the CHAT `entry`, if it is a reply, asks to be shown in its room, too.
@@ -47,13 +47,9 @@ pub(crate) struct Thread {
 }
 
 impl MessageStorage {
-    /// What applying `entry` reads, and in which room, if it has a [target](target_of).
-    pub(crate) fn needs_of_revision<'a>(
-        &self,
-        entry: &'a Message,
-    ) -> Option<(Option<&'a str>, Needs)> {
-        let target = target_of(entry).filter(|_| self.has_shared_blocks())?;
-        Some((Some(&entry.room_id), Needs::Entry(target)))
+    /// What applying `entry` reads in its room, if it has a [target](target_of).
+    pub(crate) fn needs_of_revision(&self, entry: &Decoded) -> Option<Needs> {
+        target_of(entry, entry.change()).filter(|_| self.has_shared_blocks()).map(Needs::Entry)
     }
 
     /// Whether the blocks are in memory that an entry about the message at `index` needs. A server makes sure of that before it submits the
@@ -132,8 +128,8 @@ impl MessageEditor<'_> {
     }
 
     /// Applies the EDIT at `seq`.
-    pub(crate) fn edit(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
-        let Ok(Edit { index, text }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn edit(&mut self, entry: &Message, edit: Edit, seq: Index, id: &str) -> Noted {
+        let Edit { index, text } = edit;
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
             return Err(Denial::NotSender);
@@ -167,8 +163,8 @@ impl MessageEditor<'_> {
     }
 
     /// Applies the REACT at `seq`.
-    pub(crate) fn react(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
-        let Ok(React { index, emoji, remove }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn react(&mut self, entry: &Message, react: React, seq: Index, id: &str) -> Noted {
+        let React { index, emoji, remove } = react;
         let (said, mut details) = self.to_change(entry, id, index)?;
         let (by, all) = (entry.sender_id.clone(), &mut details.reactions);
         let at = all.iter().position(|known| known.emoji == emoji).unwrap_or_else(|| {
@@ -197,7 +193,7 @@ impl MessageEditor<'_> {
 
     /// Adds the CHAT `entry` at `seq`, with the time `ms`, to the thread of the message to which it replies, if there is one.
     pub(crate) fn join_thread(&mut self, entry: &Message, seq: Index, ms: u64) -> Option<Thread> {
-        let (named, room_id) = (target_of(entry)?, &entry.room_id);
+        let (named, room_id) = (target_of(entry, &Change::Chat)?, &entry.room_id);
         let root = self.target(room_id, named)?.1.thread.unwrap_or(named);
         let (said, mut details) = self.target(room_id, root)?;
         if details.replies.len() >= REPLIES_MAX {

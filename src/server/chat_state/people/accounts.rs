@@ -117,7 +117,7 @@ struct KnownToken {
 }
 
 /// An ACCOUNT entry. That of a lasting login names its device, and that of a webhook its room.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct AccountEntry {
     #[serde(flatten)]
     pub(crate) change: AccountContent,

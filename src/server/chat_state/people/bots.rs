@@ -1,7 +1,6 @@
 //! What the replicated state has for bots: their slash commands, and how far each has handled its events.
 
 use super::People;
-use crate::domain::Message;
 use crate::domain::content::bots::{BotCommand, BotCommands, Delivered, Delivery};
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 use crate::server::chat_state::{Denial, Noted};
@@ -46,15 +45,18 @@ impl People {
     }
 
     /// Applies a DELIVERED of `session`. The first one begins at its own index, so a new bot gets no old events.
-    pub(crate) fn note_delivered(&mut self, entry: &Message, session: &str) -> Noted {
-        let (now, Ok(Delivered { index })) = (self.now, entry.content.parse()) else {
-            return Ok(false);
-        };
+    pub(crate) fn note_delivered(
+        &mut self,
+        user: &str,
+        Delivered { index }: Delivered,
+        session: &str,
+    ) -> Noted {
+        let now = self.now;
         if !now.has_rules(V0_6) {
             return Err(Denial::NotAllowed);
         }
         let first = || Delivery { session: session.into(), index: now.index }.into();
-        let delivery = self.account_mut(&entry.sender_id)?.delivery.get_or_insert_with(first);
+        let delivery = self.account_mut(user)?.delivery.get_or_insert_with(first);
         match index {
             Some(index) => delivery.index = delivery.index.max(index.min(now.index)),
             None => delivery.session = session.into(),

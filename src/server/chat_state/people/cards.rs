@@ -45,8 +45,12 @@ impl People {
 
 impl PeopleEditor<'_> {
     /// Applies a PERSON of the session `id`, or of an operator.
-    pub(crate) fn set_display_name(&mut self, entry: &Message, id: Option<&str>) -> Noted {
-        let Ok(Naming { user, display_name }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn set_display_name(
+        &mut self,
+        entry: &Message,
+        Naming { user, display_name }: Naming,
+        id: Option<&str>,
+    ) -> Noted {
         let user = user.as_deref().unwrap_or(&entry.sender_id);
         let role = id.map_or(Some(Role::Admin), |id| self.people.account_of(id).1);
         if role != Some(Role::Admin) && (role.is_none() || user != entry.sender_id) {
@@ -62,9 +66,7 @@ impl PeopleEditor<'_> {
     }
 
     /// Applies a PROFILE.
-    pub(crate) fn change_card(&mut self, entry: &Message) -> Noted {
-        let Ok(change) = entry.content.parse::<CardChange>() else { return Ok(false) };
-        let user = &entry.sender_id;
+    pub(crate) fn change_card(&mut self, user: &str, change: CardChange) -> Noted {
         let old = self.people.card(user).map(|card| Card::clone(card)).unwrap_or_default();
         let photo = change.photo.unwrap_or(old.photo);
         if photo != old.photo {

@@ -2,10 +2,11 @@
 
 use super::People;
 use super::accounts::Account;
+use super::accounts::factor::FactorProof;
 use super::sessions::SESSION_KEPT_MS;
 use crate::domain::content::{NewName, Registration};
 use crate::domain::ids::Name;
-use crate::domain::{Entry, Index, Kind, Message, TokenId};
+use crate::domain::{Index, Kind, Message, TokenId};
 use crate::server::chat_state::marks::notes::ALL_ROOMS;
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 use crate::server::planted;
@@ -102,15 +103,12 @@ impl PeopleEditor<'_> {
     /// time, the first registration after a quiet week would expire itself.
     pub(crate) fn register(
         &mut self,
-        entry: &Entry,
+        user: &str,
+        (registration, factor): (Registration, Option<FactorProof>),
         seq: Index,
         id: &str,
         before_ms: u64,
     ) -> Effect {
-        let Ok(registration) = entry.content.parse::<Registration>() else {
-            return Effect::Nothing;
-        };
-        let user = &entry.sender_id;
         let known = self.people.session(id);
         let may_be_forgotten = before_ms > registration.since.saturating_add(SESSION_KEPT_MS);
         if known.map_or(may_be_forgotten, |known| known.user != *user) {
@@ -118,7 +116,7 @@ impl PeopleEditor<'_> {
         }
         let former = known.and_then(|known| known.login);
         let (free_at, connects) = (registration.free_at, registration.connection.is_some());
-        let login = match self.login_with_factor(entry, registration, seq) {
+        let login = match self.login_with_factor(user, (registration, factor), seq) {
             Ok(login) => login.or(former),
             Err(refusal) => return Effect::Refused(refusal),
         };
@@ -143,8 +141,13 @@ impl PeopleEditor<'_> {
     }
 
     /// Applies a RENAME of a guest.
-    pub(crate) fn rename(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
-        let Ok(NewName { name, free_at }) = entry.content.parse() else { return Effect::Nothing };
+    pub(crate) fn rename(
+        &mut self,
+        entry: &Message,
+        NewName { name, free_at }: NewName,
+        seq: Index,
+        id: &str,
+    ) -> Effect {
         if self.people.session(id).is_some_and(|known| known.user == *name) {
             return Effect::Duplicate;
         }

@@ -81,8 +81,7 @@ impl People {
 
 impl PeopleEditor<'_> {
     /// Applies a TEAM of the session `id`.
-    pub(crate) fn change_team(&mut self, entry: &Message, id: &str) -> Noted {
-        let Ok(change) = entry.content.parse::<TeamChange>() else { return Ok(false) };
+    pub(crate) fn change_team(&mut self, entry: &Message, change: TeamChange, id: &str) -> Noted {
         if change.needs_migration() && !self.now.has_rules(V0_5) {
             return Ok(false);
         }

@@ -9,18 +9,18 @@ use super::access::Access;
 use super::members::{Member, Rank};
 use super::membership::MemberChange;
 use super::{RoomRules, Rooms};
-use crate::domain::content::{Create, InboxItem, Invite, Reason, Role, Rule};
+use crate::domain::content::{InboxItem, Invite, Reason, Role, Rule};
+use crate::domain::ids::Name;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::sites::Sites;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
+use crate::server::chat_state::{Decoded, Denial, Noted, Now, Rights, RoomEditor};
 
 const ADMIT: MemberChange = MemberChange::Admit(Rank::Invited);
 
-/// The accounts that `entry`, a CREATE, names, and its sender.
-pub(crate) fn members_of(entry: &Message) -> BTreeSet<String> {
-    let named = entry.content.parse::<Create>().unwrap_or_default().members;
-    named.into_iter().map(String::from).chain([entry.sender_id.clone()]).collect()
+/// The `sender` of a CREATE, and the accounts that it has `named`.
+pub(crate) fn members_of(sender: &str, named: &[Name]) -> BTreeSet<String> {
+    named.iter().map(Name::to_string).chain([sender.into()]).collect()
 }
 
 impl Rooms {
@@ -34,9 +34,9 @@ impl Rooms {
 
 impl RoomEditor<'_> {
     /// Applies a CREATE.
-    pub(crate) fn create(&mut self, entry: &Message, id: &str) -> Noted {
+    pub(crate) fn create(&mut self, entry: &Decoded, id: &str) -> Noted {
         self.people.must_be(Role::Member, id)?;
-        let members = members_of(entry);
+        let members = entry.members();
         members.iter().try_for_each(|user| self.rights().must_be_invitable(user))?;
 
         if entry.room_id.is_empty() {
@@ -82,8 +82,12 @@ impl RoomEditor<'_> {
     }
 
     /// Applies an INVITE.
-    pub(crate) fn invite(&mut self, entry: &Message, id: &str) -> Noted {
-        let Ok(Invite { user, remove }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn invite(
+        &mut self,
+        entry: &Message,
+        Invite { user, remove }: Invite,
+        id: &str,
+    ) -> Noted {
         let (room_id, rights) = (&entry.room_id, self.rights());
         let gives_right = rights.needs_invitation(&user, room_id);
         self.people.must_be(Role::Member, id)?;
@@ -136,7 +140,7 @@ impl Rights<'_> {
         self,
         sites: &Sites,
         now: Now,
-        entry: &Message,
+        entry: &Decoded,
     ) -> Option<String> {
         (sites.first_group_number(now, entry)..=Index::MAX)
             .map(|it| format!("group-{it}"))

@@ -62,8 +62,7 @@ impl Rooms {
 
 impl RoomEditor<'_> {
     /// Applies a ROOM of the session `id`.
-    pub(crate) fn change_room(&mut self, entry: &Message, id: &str) -> Noted {
-        let Ok(change) = entry.content.parse::<RoomChange>() else { return Ok(false) };
+    pub(crate) fn change_room(&mut self, entry: &Message, change: RoomChange, id: &str) -> Noted {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if change.is_new && (!self.rights().is_unused(room_id) || self.rights().is_lasting(room_id))
         {

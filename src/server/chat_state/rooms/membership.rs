@@ -177,8 +177,13 @@ impl RoomEditor<'_> {
     }
 
     /// Applies the FOLLOW at `seq`.
-    pub(crate) fn follow(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
-        let Ok(Follow { notify, remove }) = entry.content.parse() else { return Ok(false) };
+    pub(crate) fn follow(
+        &mut self,
+        entry: &Message,
+        Follow { notify, remove }: Follow,
+        seq: Index,
+        id: &str,
+    ) -> Noted {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         self.people.must_be(Role::Guest, id)?;
         if remove {

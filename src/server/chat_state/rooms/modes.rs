@@ -3,7 +3,7 @@
 use super::members::Rank;
 use super::membership::MemberChange;
 use super::{RoomRules, old_lists};
-use crate::domain::content::{Entrance, Mode, ModeChange, Topic, TopicChange};
+use crate::domain::content::{Entrance, Mode, ModeChange, Topic};
 use crate::domain::ids::Name;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::audit::acts;
@@ -18,16 +18,25 @@ const RULES_MAX: usize = 10_000;
 const RULES_KEPT: Index = 100_000;
 
 impl RoomEditor<'_> {
+    /// Whether the session `id` may act under its name, and read the room of `entry`.
+    pub(crate) fn check_joining(&self, entry: &Message, id: &str) -> Result<(), Denial> {
+        self.people.fault_of_sender(id, entry).map_or(Ok(()), Err)?;
+        self.rights().may_read(id, &entry.room_id).then_some(()).ok_or(Denial::NO_READER)
+    }
+
     /// Applies a JOIN_ROOM. A user who enters a room that nobody used becomes its first moderator. What is left of an earlier
     /// room with this name is forgotten. If two users do this at the same time, the first one counts.
-    pub(crate) fn make_room(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
-        if let Some(refusal) = self.people.fault_of_sender(id, entry) {
-            return Effect::Refused(refusal);
+    pub(crate) fn make_room(
+        &mut self,
+        entry: &Message,
+        entrance: &Entrance,
+        seq: Index,
+        id: &str,
+    ) -> Effect {
+        if let Err(denial) = self.check_joining(entry, id) {
+            return Effect::Refused(denial);
         }
-        if !self.rights().may_read(id, &entry.room_id) {
-            return Effect::Refused(Denial::NO_READER);
-        }
-        let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Effect::Nothing };
+        let unused_at = entrance.unused_at;
         if unused_at.is_some()
             && let Err(denial) = self.check_id(&entry.room_id)
         {
@@ -58,19 +67,18 @@ impl RoomEditor<'_> {
     }
 
     /// Returns whether that changed the topic.
-    pub(crate) fn set_topic(&mut self, entry: &Message, id: &str) -> Noted {
+    pub(crate) fn set_topic(&mut self, entry: &Message, text: &str, id: &str) -> Noted {
         self.rights().check_writing(id, &entry.sender_id, &entry.room_id)?;
-        let Ok(change) = entry.content.parse::<TopicChange>() else { return Ok(false) };
         let rules = self.rooms.rules.get(&entry.room_id);
         if rules.is_some_and(|rules| rules.has_fixed_topic) {
             self.rights().check_managing(id, &entry.room_id)?;
         }
         let known = rules.and_then(|rules| rules.topic.as_ref());
-        if known.map_or("", |topic| &topic.text) == change.text {
+        if known.map_or("", |topic| &topic.text) == text {
             return Ok(false);
         }
 
-        let topic = Topic { text: change.text, by: entry.sender_id.clone(), at_ms: self.now.ms };
+        let topic = Topic { text: text.into(), by: entry.sender_id.clone(), at_ms: self.now.ms };
         self.rooms.change_rules(&entry.room_id, |rules| {
             rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
         });
@@ -78,9 +86,8 @@ impl RoomEditor<'_> {
     }
 
     /// Applies a MODE.
-    pub(crate) fn set_mode(&mut self, entry: &Message, id: &str) -> Noted {
+    pub(crate) fn set_mode(&mut self, entry: &Message, Mode { change }: Mode, id: &str) -> Noted {
         old_lists::check_managing(self, entry, id)?;
-        let Ok(Mode { change }) = entry.content.parse() else { return Ok(false) };
         let room_id = &entry.room_id;
         self.rights().check_managing(id, room_id)?;
         let mut rules = self.rights().present_rules(room_id);

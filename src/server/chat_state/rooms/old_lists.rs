@@ -65,7 +65,7 @@ pub(super) fn admit_closer(editor: &mut RoomEditor, user: &str, room_id: &str) {
 }
 
 /// A moderator changes the rules and removes users only where it may write.
-pub(super) fn check_managing(editor: &RoomEditor, entry: &Message, id: &str) -> Result<(), Denial> {
+pub(crate) fn check_managing(editor: &RoomEditor, entry: &Message, id: &str) -> Result<(), Denial> {
     if editor.now.has_rules(V0_5) {
         return Ok(());
     }

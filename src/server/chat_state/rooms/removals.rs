@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::membership::MemberChange;
 use super::old_lists;
 use crate::domain::content::{Kick, Rule};
+use crate::domain::ids::Name;
 use crate::domain::{Index, Message};
-use crate::server::chat_state::{Noted, Rights, RoomEditor};
+use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
 /// The most removed users that are known of a room. The earliest one makes room for another.
 const REMOVED_MAX: usize = 100;
@@ -25,18 +26,22 @@ pub struct Removal {
 }
 
 impl RoomEditor<'_> {
-    /// Applies a KICK. False if it has no valid content.
-    pub(crate) fn kick(&mut self, entry: &Message, id: &str) -> Noted {
+    /// Whether the session `id` may remove users from the room of `entry`.
+    pub(crate) fn check_kicking(&self, entry: &Message, id: &str) -> Result<(), Denial> {
         old_lists::check_managing(self, entry, id)?;
-        self.rights().check_managing(id, &entry.room_id)?;
-        Ok(self.remove_user(entry))
+        self.rights().check_managing(id, &entry.room_id)
+    }
+
+    /// Applies a KICK.
+    pub(crate) fn kick(&mut self, entry: &Message, kick: Kick, id: &str) -> Noted {
+        self.check_kicking(entry, id)?;
+        self.remove_user(entry, kick.user);
+        Ok(true)
     }
 
     /// The same, once it is allowed.
-    pub(crate) fn remove_user(&mut self, entry: &Message) -> bool {
-        let (Ok(Kick { user, .. }), seq) = (entry.content.parse(), self.now.index) else {
-            return false;
-        };
+    pub(crate) fn remove_user(&mut self, entry: &Message, user: Name) {
+        let seq = self.now.index;
         self.change_member(&user, &entry.room_id, MemberChange::End);
         self.rooms.change_rules(&entry.room_id, |rules| {
             rules.remove(&Rule::Invited(user.clone()));
@@ -49,7 +54,6 @@ impl RoomEditor<'_> {
                 removed.remove(&user);
             }
         });
-        true
     }
 }
 

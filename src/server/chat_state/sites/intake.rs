@@ -12,9 +12,9 @@ use super::outbox::{RemoteRequest, rights_of, session_of};
 use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
-use crate::domain::{Entry, Kind};
+use crate::domain::Kind;
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
-use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Decoded, Denial, Effect, ReplicatedStorage};
 
 /// The most epochs of a sender that are remembered for a subject.
 const EPOCHS_MAX: usize = 16;
@@ -112,7 +112,7 @@ impl ReplicatedStorage {
     pub(super) fn decide_for_sender(
         &mut self,
         subject: &Subject,
-        entry: &Entry,
+        entry: &Decoded,
         written_ms: Option<u64>,
         is_firm: bool,
     ) -> Effect {

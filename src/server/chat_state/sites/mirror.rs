@@ -5,16 +5,16 @@
 
 use super::Notice;
 use super::directory::Class;
-use super::references::{FileCopy, with_references};
+use super::references::{FileCopy, chat_with_references};
 use super::rows::{Body, Row, RowMarks};
 use super::views::Mirror;
 use crate::domain::content::{Cause, Edit, TopicChange};
-use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
+use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
-use crate::server::chat_state::{Effect, ReplicatedStorage};
+use crate::server::chat_state::{Decoded, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
 const PREPARED: &str = "the entry was prepared";
@@ -72,7 +72,7 @@ impl Mirror<'_> {
                 let details =
                     Details { files: FileCopy::named(files).cloned().collect(), ..details };
                 self.store_copy(
-                    with_references(msg, target.unwrap_or(0), files).into(),
+                    chat_with_references(msg, target.unwrap_or(0), files).into(),
                     ms,
                     details,
                 );
@@ -85,7 +85,7 @@ impl Mirror<'_> {
         }
     }
 
-    fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
+    fn store_copy(&mut self, msg: Decoded, ms: u64, mut details: Details) {
         let (seq, text) = (self.now.index, ChatText::parse(msg.content.text()));
         let thread = self.edit_messages().join_thread(&msg, seq, ms);
         (details.thread, details.in_room) =

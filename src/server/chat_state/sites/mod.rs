@@ -15,7 +15,7 @@
 //! | part | what it does |
 //! |---|---|
 //! | [`directory`] | the records: what there is, and where its home is |
-//! | [`routing`], [`outbox`], [`intake`] | which entries need a home, how they wait for it, and how it takes them once |
+//! | [`routing`], [`deciding`], [`outbox`], [`intake`] | which entries need a home, how they are applied, how they wait for it, and how it takes them once |
 //! | [`withdrawal`] | those of them that take a right away |
 //! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
@@ -45,10 +45,11 @@ use self::rows::{Body, Row};
 use self::standing::{Standing, Turn};
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion;
-use super::{Denial, Effect, Now, ReplicatedStorage};
-use crate::domain::{Entry, Index, Kind, Message};
+use super::{Decoded, Denial, Effect, Now, ReplicatedStorage};
+use crate::domain::{Index, Kind, Message};
 
 pub(crate) mod branches;
+mod deciding;
 pub(crate) mod directory;
 mod emoji;
 mod epochs;
@@ -122,11 +123,11 @@ pub(crate) struct Untold {
 #[derive(Clone, Debug)]
 pub(crate) enum Notice {
     /// The same as for this entry with this effect.
-    Like(Entry, Effect),
+    Like(Decoded, Effect),
     /// A message that notifies nobody.
-    OldMessage(Entry),
+    OldMessage(Decoded),
     /// The entry with this number has left the outbox.
-    Finished(Stamp, Entry, Effect),
+    Finished(Stamp, Decoded, Effect),
     /// The rights in a room may have changed.
     Rights(String),
     /// The answer to a question of this type has changed.
@@ -134,7 +135,7 @@ pub(crate) enum Notice {
 }
 
 /// The content of a SITE entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SiteEntry {
     pub(crate) change: Change,
 }
@@ -181,39 +182,50 @@ impl Change {
     pub(crate) fn into_entry(self) -> Message {
         Message::of(Kind::Site, "").with_content(&SiteEntry { change: self })
     }
-
-    fn of(entry: &Message) -> Option<Self> {
-        let content = (entry.kind() == Kind::Site).then_some(&entry.content)?;
-        content.parse().ok().map(|it: SiteEntry| it.change)
-    }
 }
 
-/// Whether version 0.5 would apply the SITE `entry` in another way.
-pub(super) fn needs_rules_0_6(sites: &Sites, entry: &Message) -> bool {
-    match Change::of(entry) {
-        Some(Change::Turn(Turn::CaughtUp)) => !sites.unreachable.is_empty(),
-        Some(Change::Parcel(parcel)) => !parcel.retentions.is_empty(),
-        change => matches!(change, Some(Change::Turn(Turn::Rejoin { .. }))),
+impl SiteEntry {
+    /// Whether version 0.5 would apply this entry in another way.
+    pub(super) fn needs_rules_0_6(&self, sites: &Sites) -> bool {
+        match &self.change {
+            Change::Turn(Turn::CaughtUp) => !sites.unreachable.is_empty(),
+            Change::Parcel(parcel) => !parcel.retentions.is_empty(),
+            change => matches!(change, Change::Turn(Turn::Rejoin { .. })),
+        }
     }
-}
 
-/// Whether the SITE `entry` brings a quotation.
-pub(super) fn is_quoting(entry: &Message) -> bool {
-    let in_row = |row: &Row| matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some());
-    let in_mark = |mark: &Mark| matches!(mark, Mark::Timer(timer) if timer.quote.is_some());
-    match Change::of(entry) {
-        Some(Change::Row(_, row)) => in_row(&row),
-        Some(Change::Adopt(_, stray)) => in_row(&stray.row),
-        Some(Change::Request(request)) => request.quote.is_some(),
-        Some(Change::Parcel(parcel)) => parcel.marks.iter().any(|(_, mark)| in_mark(mark)),
-        _ => false,
+    /// Whether this entry brings a quotation.
+    pub(super) fn is_quoting(&self) -> bool {
+        let in_row =
+            |row: &Row| matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some());
+        let in_mark = |mark: &Mark| matches!(mark, Mark::Timer(timer) if timer.quote.is_some());
+        match &self.change {
+            Change::Row(_, row) => in_row(row),
+            Change::Adopt(_, stray) => in_row(&stray.row),
+            Change::Request(request) => request.quote.is_some(),
+            Change::Parcel(parcel) => parcel.marks.iter().any(|(_, mark)| in_mark(mark)),
+            Change::Record(..)
+            | Change::Outcome(..)
+            | Change::Release(..)
+            | Change::Claim(..)
+            | Change::File { .. }
+            | Change::Reach(..)
+            | Change::Turn(_)
+            | Change::Rewind { .. }
+            | Change::Withdraw(..) => false,
+        }
     }
 }
 
 impl Now {
     /// `msg` with the index and the time of the entry that is being applied.
-    fn stamp(self, msg: Message) -> Entry {
+    fn stamp(self, msg: Message) -> Decoded {
         Message { seq: Some(self.index), timestamp: Some(self.ms), ..msg }.into()
+    }
+
+    /// The same for an entry that is decoded already.
+    fn restamp(self, entry: &Decoded) -> Decoded {
+        entry.at(Some(self.index), Some(self.ms))
     }
 }
 
@@ -244,7 +256,7 @@ impl Sites {
     }
 
     /// The entries that the last applied entry has stored on behalf of other sites, or with their consent.
-    pub(super) fn stored_entries(&self) -> impl Iterator<Item = &Entry> {
+    pub(super) fn stored_entries(&self) -> impl Iterator<Item = &Decoded> {
         self.untold.notices.iter().filter_map(|notice| match notice {
             Notice::Like(entry, Effect::Stored) => Some(entry),
             _ => None,
@@ -268,28 +280,34 @@ impl Sites {
 
 impl ReplicatedStorage {
     /// Makes sure that a SITE entry finds its blocks in memory.
-    pub(super) fn prepare_for_sites(&self, entry: &Entry) -> Read<()> {
-        match Change::of(entry) {
-            Some(Change::Row(room_id, row)) => {
-                self.messages.prepare(Some(&room_id), Needs::Entry(row.target))
+    pub(super) fn prepare_for_sites(&self, entry: &SiteEntry) -> Read<()> {
+        let prepare = |room_id, index| self.messages.prepare(Some(room_id), Needs::Entry(index));
+        match &entry.change {
+            Change::Row(room_id, row) => prepare(room_id, row.target),
+            Change::Adopt(room_id, stray) => prepare(room_id, stray.row.target),
+            Change::Withdraw(room_id, index) => prepare(room_id, *index),
+            Change::Request(request) => self.prepare(&request.entry.clone().into()),
+            Change::Release(subject, number) => {
+                self.sites.outbox.get(subject, *number).map_or(Ok(()), |entry| self.prepare(entry))
             }
-            Some(Change::Adopt(room_id, it)) => {
-                self.messages.prepare(Some(&room_id), Needs::Entry(it.row.target))
-            }
-            Some(Change::Withdraw(room_id, index)) => {
-                self.messages.prepare(Some(&room_id), Needs::Entry(index))
-            }
-            Some(Change::Request(request)) => self.prepare(&request.entry.into()),
-            Some(Change::Release(subject, number)) => {
-                self.sites.outbox.get(&subject, number).map_or(Ok(()), |it| self.prepare(it))
-            }
-            _ => Ok(()),
+            Change::Record(..)
+            | Change::Outcome(..)
+            | Change::Claim(..)
+            | Change::File { .. }
+            | Change::Reach(..)
+            | Change::Turn(_)
+            | Change::Rewind { .. }
+            | Change::Parcel(_) => Ok(()),
         }
     }
 
     /// Carries `entry` out, or lets it wait for its home. `before_ms` is the log time before it.
-    pub(crate) fn route(&mut self, entry: &Entry, before_ms: u64) -> Effect {
-        let change = Change::of(entry);
+    pub(crate) fn route(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+        let change = if let super::Change::Site(site) = entry.change() {
+            Some(site.change.clone())
+        } else {
+            None
+        };
         if self.sites.is_empty() && !matches!(change, Some(Change::Turn(_))) {
             return self.carry_out(entry, before_ms);
         }

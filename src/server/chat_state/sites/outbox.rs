@@ -18,16 +18,15 @@ use super::views::{Router, Stamps};
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::membership::RoomChange;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Cause, Entry, Kind, Message};
+use crate::domain::{Cause, Kind, Message};
 use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
 /// The most entries that wait for one subject.
@@ -40,7 +39,7 @@ const TIMELY_MS: u64 = 10_000;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outbox {
     /// By number: the entry, and the version of the rights that it has seen. No queue is empty.
-    pub(crate) queues: BTreeMap<Subject, BTreeMap<Stamp, (Entry, Stamp)>>,
+    pub(crate) queues: BTreeMap<Subject, BTreeMap<Stamp, (Decoded, Stamp)>>,
     bytes: usize,
     /// The numbers of the [firm](super::withdrawal) entries.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -75,11 +74,15 @@ pub(crate) struct RemoteRequest {
 }
 
 impl Outbox {
-    pub(crate) fn get(&self, subject: &Subject, number: Stamp) -> Option<&Entry> {
+    pub(crate) fn get(&self, subject: &Subject, number: Stamp) -> Option<&Decoded> {
         self.queues.get(subject)?.get(&number).map(|(entry, _)| entry)
     }
 
-    pub(super) fn find(&self, subject: &Subject, is_it: impl Fn(&Entry) -> bool) -> Option<Stamp> {
+    pub(super) fn find(
+        &self,
+        subject: &Subject,
+        is_it: impl Fn(&Decoded) -> bool,
+    ) -> Option<Stamp> {
         self.queues
             .get(subject)?
             .iter()
@@ -87,7 +90,7 @@ impl Outbox {
             .map(|(number, _)| *number)
     }
 
-    pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Entry> {
+    pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Decoded> {
         let queue = self.queues.get_mut(subject)?;
         let (entry, _) = queue.remove(&number)?;
         if queue.is_empty() {
@@ -144,10 +147,10 @@ impl Stamps<'_> {
             seen: is_late.then_some(*seen),
             epoch: self.sites.has_rules(V0_5).then(|| self.sites.epochs.of(number)),
             about: self
-                .identity_at(&entry.room_id, index_named_by(entry))?
+                .identity_at(&entry.room_id, index_named_by(entry, entry.change()))?
                 .filter(|_| self.sites.has_rules(V0_5)),
             is_firm: self.sites.outbox.firm.contains_key(&number),
-            target: self.stamp_named_by(entry)?,
+            target: self.stamp_named_by(entry, entry.change())?,
             files: self.files.uploads_of(self.people, entry),
             entry: Message { seq: None, term: None, position: None, ..sent },
             quote,
@@ -164,7 +167,7 @@ impl Stamps<'_> {
 
 impl Router<'_> {
     /// What this site does with an `entry` in the outbox: make it, or refuse it. `None` if that is up to another site.
-    pub(crate) fn verdict(self, subject: &Subject, entry: &Message) -> Option<Result<(), Denial>> {
+    pub(crate) fn verdict(self, subject: &Subject, entry: &Decoded) -> Option<Result<(), Denial>> {
         match (self.0.sites.directory.home(subject), self.route_of(entry)) {
             (None, _) if self.0.sites.grants_itself(subject, entry) => Some(Ok(())),
             (None, _) => self.0.sites.why_no_writes(subject, false).map(Err),
@@ -181,9 +184,9 @@ impl Router<'_> {
 
 impl ReplicatedStorage {
     /// Puts `entry` into the outbox.
-    pub(super) fn defer(&mut self, subject: Subject, entry: &Entry) -> Effect {
+    pub(super) fn defer(&mut self, subject: Subject, entry: &Decoded) -> Effect {
         let key = KeyedId::parse(&entry.message_id);
-        let is_same = |it: &Entry| match key {
+        let is_same = |it: &Decoded| match key {
             Some(_) => it.sender_id == entry.sender_id && KeyedId::parse(&it.message_id) == key,
             None => {
                 it.duplicate_key() == entry.duplicate_key()
@@ -218,7 +221,7 @@ impl ReplicatedStorage {
         };
         let is_firm =
             withdrawal.is_some_and(|it| it.is_allowed(self.rights(), entry, &subject.name));
-        let (waiting, outbox) = (self.now.stamp(Message::clone(entry)), &mut self.sites.outbox);
+        let (waiting, outbox) = (self.now.restamp(entry), &mut self.sites.outbox);
         let is_full = outbox.bytes >= BYTES_MAX
             || outbox.queues.get(&subject).is_some_and(|it| it.len() >= QUEUED_MAX);
         // Messages leave no withdrawal without room.
@@ -261,7 +264,7 @@ impl ReplicatedStorage {
         }
         let Some(entry) = self.sites.outbox.remove(subject, number) else { return };
         let is_firm = self.end_waiting(subject, number, &entry);
-        let (written_ms, entry) = (entry.timestamp, self.now.stamp(Message::clone(&entry)));
+        let (written_ms, entry) = (entry.timestamp, self.now.restamp(&entry));
         let effect = match verdict {
             Err(denial) => Effect::Refused(denial),
             // Its session may have ended while it has waited.
@@ -292,30 +295,29 @@ impl ReplicatedStorage {
             }
             self.people.remember_key(&entry, self.now.index);
             // The sender's list of rooms is kept here.
-            let change = (entry.kind() == Kind::Room)
-                .then(|| entry.content.parse::<RoomChange>().ok())
-                .flatten()
-                .unwrap_or_default();
-            if change.leave || entry.kind() == Kind::Follow {
+            let leaves = matches!(entry.change(), Change::Room(room) if room.leave);
+            let is_new = matches!(entry.change(), Change::Room(room) if room.is_new);
+            if leaves || entry.kind() == Kind::Follow {
                 self.edit_rooms().change_unrecorded(
                     &entry.sender_id,
                     &subject.name,
                     MemberChange::Unfollow,
                 );
-            } else if change.is_new || entry.kind() == Kind::Create {
+            } else if is_new || entry.kind() == Kind::Create {
                 self.edit_rooms().enter(&entry.sender_id, &subject.name);
             }
         }
         // Sites do not send the cause. This one has the same rules, and mostly finds it.
         let cause = session_of(&entry)
             .filter(|_| refusal == Some(Denial::NotAllowed) && subject.class == Class::Room)
-            .and_then(|id| match entry.kind() {
-                Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room => {
+            .and_then(|id| {
+                if matches!(entry.kind(), Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room) {
                     self.rights().check_managing(id, &subject.name).err()
+                } else {
+                    self.rights().check_writing(id, &entry.sender_id, &subject.name).err()
                 }
-                _ => self.rights().check_writing(id, &entry.sender_id, &subject.name).err(),
             });
-        let (entry, refusal) = (self.now.stamp(Message::clone(&entry)), cause.or(refusal));
+        let (entry, refusal) = (self.now.restamp(&entry), cause.or(refusal));
         self.edit_marks().give_back(&entry, refusal);
         self.sites.notify(Notice::Finished(
             number,

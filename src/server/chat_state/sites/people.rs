@@ -11,14 +11,16 @@ use super::standing::Standing;
 use super::views::Publisher;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Sites, Stamp};
+use crate::domain::content::Role;
 use crate::domain::content::home::Card;
-use crate::domain::content::{Away, Role};
 use crate::domain::ids::partners;
 use crate::domain::provider;
-use crate::domain::{Entry, Kind, Message};
+use crate::domain::{Kind, Message};
 use crate::server::chat_state::files::{Files, Owner};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Account, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
+use crate::server::chat_state::{
+    Account, Decoded, Effect, People, PeopleEditor, ReplicatedStorage, Rights,
+};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Person {
@@ -183,9 +185,7 @@ impl ReplicatedStorage {
         if is_changed {
             self.edit_people().follow_rights(name);
         }
-        self.marks.set_away(
-            &Message::of(Kind::Away, name).with_content(&Away { text: person.away.clone() }),
-        );
+        self.marks.set_away(name, person.away.clone());
         self.rights()
             .public_rooms_of(name)
             .difference(&person.rooms)
@@ -220,7 +220,7 @@ impl ReplicatedStorage {
     /// An account has left all access lists. Its texts leave the outbox, too.
     pub(super) fn note_removed_account(&mut self) {
         let (has_withdrawals, sites) = (self.sites.has_rules(V0_5), &mut self.sites);
-        let is_gone = |it: &Entry| {
+        let is_gone = |it: &Decoded| {
             sites.directory.is_removed(&Class::Person.of(&it.sender_id))
                 && !(has_withdrawals && Withdrawal::of(it).is_some())
         };

@@ -12,10 +12,11 @@ use super::views::Stamps;
 use crate::domain::content::home::{Link, TeamChange};
 use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Kind, Message};
+use crate::server::chat_state::change::with_index;
 use crate::server::chat_state::files::{Files, KnownFile, Owner, RESERVED_MS, Waiting};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::{Now, People};
+use crate::server::chat_state::{Change, Decoded, Now, People};
 
 const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
 
@@ -34,18 +35,21 @@ impl FileCopy {
 }
 
 /// `entry` with the index `target` in place of the one that it names, and with the numbers of `files`. 0 names nothing.
-pub(crate) fn with_references(entry: Message, target: Index, files: &[FileCopy]) -> Message {
+pub(crate) fn with_references(entry: &Decoded, target: Index, files: &[FileCopy]) -> Message {
+    let msg = Message::clone(entry);
     if matches!(entry.kind(), Kind::Edit | Kind::React | Kind::Pin | Kind::Delete) {
-        let mut content: serde_json::Map<_, _> = entry.content.parse().unwrap_or_default();
-        content.retain(|name, _| name != "$");
-        content.insert("index".into(), target.into());
-        return entry.with_content(&content);
+        return with_index(msg, target);
     }
-    if let Some((name, _)) = new_emoji(&entry) {
+    if let Some((name, _)) = new_emoji(entry) {
         // An upload that has expired must not remove the emoji.
         let file = files.first().map_or(crate::domain::checked::NUMBER_MAX, |it| it.shared.file);
-        return entry.with_content(&TeamChange::Emoji { name, file });
+        return msg.with_content(&TeamChange::Emoji { name: name.into(), file });
     }
+    chat_with_references(msg, target, files)
+}
+
+/// The same for a CHAT.
+pub(super) fn chat_with_references(entry: Message, target: Index, files: &[FileCopy]) -> Message {
     let text = ChatText::parse(entry.content.text());
     if text.tags.is_empty() {
         return entry;
@@ -65,11 +69,11 @@ pub(crate) fn with_references(entry: Message, target: Index, files: &[FileCopy])
 }
 
 /// The name and the upload of the emoji that `entry` adds.
-fn new_emoji(entry: &Message) -> Option<(String, Index)> {
-    match (entry.kind() == Kind::Team).then(|| entry.content.parse())? {
-        Ok(TeamChange::Emoji { name, file: file @ 1.. }) => Some((name, file)),
-        _ => None,
-    }
+fn new_emoji(entry: &Decoded) -> Option<(&str, Index)> {
+    let Change::Team(TeamChange::Emoji { name, file: file @ 1.. }) = entry.change() else {
+        return None;
+    };
+    Some((name, *file))
 }
 
 impl Files {
@@ -90,7 +94,7 @@ impl Files {
     }
 
     /// The files that `entry` is to share.
-    pub(super) fn uploads_of(&self, people: &People, entry: &Message) -> Vec<FileCopy> {
+    pub(super) fn uploads_of(&self, people: &People, entry: &Decoded) -> Vec<FileCopy> {
         let (mut named, _) =
             self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
         named
@@ -99,7 +103,7 @@ impl Files {
     }
 
     /// Lets the uploads that `entry` is to share expire at `until_ms`.
-    pub(super) fn keep_uploads(&mut self, people: &People, entry: &Message, until_ms: u64) {
+    pub(super) fn keep_uploads(&mut self, people: &People, entry: &Decoded, until_ms: u64) {
         for number in self.uploads_of(people, entry).iter().map(|it| it.shared.file) {
             if let Some(mut known) = self.file(number).cloned()
                 && let Owner::Waiting(waiting) = &mut known.owner
@@ -165,32 +169,30 @@ impl Files {
 }
 
 /// The index of the earlier row that `entry` names, or 0.
-pub(super) fn index_named_by(entry: &Message) -> Index {
-    let index = match entry.kind() {
-        Kind::Delete => entry.content.parse().ok().and_then(|it: Deletion| it.index),
-        Kind::Chat => ChatText::parse(entry.content.text())
+pub(super) fn index_named_by(entry: &Message, change: &Change) -> Index {
+    let index = match change {
+        Change::Delete(deletion) => deletion.index,
+        Change::Chat => ChatText::parse(entry.content.text())
             .client_tags()
             .find(|(name, _)| REPLY_TAGS.contains(name))
-            .and_then(|(_, it)| it.parse().ok()),
-        _ => target_of(entry),
+            .and_then(|(_, index)| index.parse().ok()),
+        change => target_of(entry, change),
     };
     index.filter(|it| Some(*it) < entry.seq).unwrap_or(0)
 }
 
 impl Stamps<'_> {
     /// The stamp of the earlier row that `entry` names, or 0.
-    pub(crate) fn stamp_named_by(self, entry: &Message) -> Read<Stamp> {
-        self.stamp_at(&entry.room_id, index_named_by(entry))
+    pub(crate) fn stamp_named_by(self, entry: &Message, change: &Change) -> Read<Stamp> {
+        self.stamp_at(&entry.room_id, index_named_by(entry, change))
     }
 
     /// The index that the `entry` of another site means by `stamp`. A DELETE has only an id if its message was still in the outbox.
-    pub(crate) fn index_named_by(self, entry: &Message, stamp: Stamp) -> Read<Index> {
-        match entry.content.parse() {
-            Ok(Deletion { target, index: None, .. }) if entry.kind() == Kind::Delete => {
-                Ok(self.last_with_id(entry, &target).unwrap_or(0))
-            }
-            _ => self.index_of(&entry.room_id, stamp),
+    pub(crate) fn index_named_by(self, entry: &Decoded, stamp: Stamp) -> Read<Index> {
+        if let Change::Delete(Deletion { target, index: None, .. }) = entry.change() {
+            return Ok(self.last_with_id(entry, target).unwrap_or(0));
         }
+        self.index_of(&entry.room_id, stamp)
     }
 
     /// `link` with both numbers, for a reader of `room_id` after the index `after`. `None` if this cluster is no site.

@@ -19,8 +19,9 @@ use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::{Rooms, old_lists};
 
+use crate::domain::ids::Name;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Access, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
 
 /// The most [causes](Rules::causes) of a room.
 const CAUSES_MAX: usize = 50;
@@ -95,7 +96,7 @@ impl Directory {
     /// The version that the last KICK of `user` out of `room_id` has made.
     pub(super) fn last_kick(&self, user: &str, room_id: &str) -> Option<Stamp> {
         let causes = self.rules(room_id)?.causes.iter();
-        causes.rev().find(|(_, it)| kicked_by(it).is_some_and(|it| it == user)).map(|it| it.0)
+        causes.rev().find(|(_, it)| kicked_by(it).is_some_and(|name| *name == *user)).map(|it| it.0)
     }
 
     /// The time before which the messages of `room_id` are no news here: this site was linked then, or was sent a person.
@@ -280,16 +281,17 @@ impl ReplicatedStorage {
             _ => former.is_some_and(|it| it.version < version),
         };
         for (version, cause) in rules.causes.iter().filter(|it| is_news(it.0)) {
-            let person = kicked_by(cause).and_then(|it| self.sites.directory.person(&it));
-            match cause.kind() {
-                Kind::Kick if person.is_some_and(|it| it.kicks.get(room_id) >= Some(version)) => {
+            let cause = self.now.stamp(cause.clone());
+            if let Change::Kick(Kick { user, .. }) = cause.change() {
+                let person = self.sites.directory.person(user);
+                if person.is_some_and(|person| person.kicks.get(room_id) >= Some(version)) {
                     continue;
                 }
-                Kind::Kick => _ = self.edit_rooms().remove_user(cause),
-                Kind::Mode => {}
-                _ => continue,
+                self.edit_rooms().remove_user(&cause, user.clone());
+            } else if !matches!(cause.kind(), Kind::Kick | Kind::Mode) {
+                continue;
             }
-            self.sites.notify(Notice::Like(self.now.stamp(cause.clone()), Effect::Noted));
+            self.sites.notify(Notice::Like(cause, Effect::Noted));
         }
         self.install_rules(room_id);
     }
@@ -338,15 +340,13 @@ impl ReplicatedStorage {
 
 /// Of a cause that clients are not told of, only the sender counts.
 fn without_texts(cause: &Message) -> Message {
-    match cause.kind() {
-        Kind::Kick | Kind::Mode => as_shown(cause),
-        kind => Message::of(kind, &*cause.sender_id),
-    }
+    let is_told = matches!(cause.kind(), Kind::Kick | Kind::Mode);
+    if is_told { as_shown(cause) } else { Message::of(cause.kind(), &*cause.sender_id) }
 }
 
-fn kicked_by(cause: &Message) -> Option<String> {
-    let kick = (cause.kind() == Kind::Kick).then(|| cause.content.parse::<Kick>())?;
-    Some(kick.ok()?.user.into())
+fn kicked_by(cause: &Message) -> Option<Name> {
+    let Change::Kick(kick) = Change::of(cause) else { return None };
+    Some(kick.user)
 }
 
 impl Rooms {

@@ -1,27 +1,24 @@
-//! Which entries of this site's own clients need a home, and what they change for other sites.
+//! Which entries of this site's own clients need a home.
 
 use super::Sites;
-use super::directory::{Class, Subject, Value};
+use super::directory::{Class, Subject};
 use super::moves::MOVING;
 use super::standing::Standing;
 use super::views::{Publisher, Router};
-use super::withdrawal::Withdrawal;
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{
-    AccountContent, Entrance, Follow, Invite, Naming, Registration, Role,
-};
+use crate::domain::content::{AccountContent, Follow, Invite, Registration};
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
-use crate::domain::raft_content::Erase;
-use crate::domain::{Cause, Entry, Index, Kind, Message};
+use crate::domain::{Cause, Index, Kind, Message};
+use crate::server::chat_state::change::Fallback;
 use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
 use crate::server::chat_state::rooms::members::Member;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6};
-use crate::server::chat_state::{Denial, Effect, Now, ReplicatedStorage, imports, members_of};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::{Change, Decoded, Denial, Now};
 
 pub(super) const ELSEWHERE: Denial =
     Denial::Site("this name belongs to another site; its logins are managed there");
@@ -43,22 +40,27 @@ pub(super) fn is_talk(entry: &Message) -> bool {
     matches!(entry.kind(), Kind::Chat | Kind::Delete | Kind::Edit | Kind::React | Kind::Pin)
 }
 
+/// Whether `entry` makes its room, or changes the rules or the members of its room.
+fn is_about_room(entry: &Message) -> bool {
+    use Kind::{Create, Invite, Kick, Mode, Room, Topic};
+    matches!(entry.kind(), Topic | Mode | Kick | Create | Invite | Room)
+}
+
 /// Whether the sender of `entry` leaves its room.
-pub(super) fn leaves(entry: &Message) -> bool {
-    match entry.kind() {
-        Kind::Room => entry.content.parse().is_ok_and(|it: RoomChange| it.leave),
-        Kind::Follow => entry.content.parse().is_ok_and(|it: Follow| it.remove),
-        _ => false,
-    }
+pub(super) fn leaves(entry: &Decoded) -> bool {
+    matches!(
+        entry.change(),
+        Change::Room(RoomChange { leave: true, .. }) | Change::Follow(Follow { remove: true, .. })
+    )
 }
 
 impl Sites {
     /// Where the search for the name of a new group begins. Two sites that make the same group must claim the same name.
-    pub(crate) fn first_group_number(&self, now: Now, entry: &Message) -> Index {
+    pub(crate) fn first_group_number(&self, now: Now, entry: &Decoded) -> Index {
         if self.is_empty() {
             return now.index;
         }
-        let hash = hash_of(&[Vec::from_iter(members_of(entry)).join(" ").as_bytes()]);
+        let hash = hash_of(&[Vec::from_iter(entry.members()).join(" ").as_bytes()]);
         hash[..5].iter().fold(0, |number, byte| number << 8 | Index::from(*byte))
     }
 
@@ -129,128 +131,105 @@ impl Publisher<'_> {
 }
 
 impl Router<'_> {
-    /// The `match` has no default, so a new type does not compile until it says where it is decided.
+    /// Where `entry` is decided.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
-    pub(super) fn route_of(self, entry: &Message) -> Route {
-        use Kind as T;
-        let (room_id, content) = (&entry.room_id, &entry.content);
+    #[deny(clippy::wildcard_enum_match_arm)]
+    pub(super) fn route_of(self, entry: &Decoded) -> Route {
+        use Change as C;
+        let (user, room_id) = (&entry.sender_id, &entry.room_id);
         let is_public_for = |user: &str| !self.0.rights().needs_invitation(user, room_id);
-        match entry.kind() {
+        match entry.change() {
             // Who has joined a public room stands in the record of that account.
-            T::Invite
-                if let Ok(Invite { user, remove }) = content.parse()
-                    && is_public_for(&user) =>
-            {
+            C::Invite(Invite { user, remove }) if is_public_for(user) => {
                 let session = entry.session.as_deref().unwrap_or_default();
                 let admits =
-                    !remove && self.0.sites.admits(self.0.rights(), session, &user, room_id);
-                if admits { self.to_room(room_id) } else { self.to_person(&user) }
+                    !remove && self.0.sites.admits(self.0.rights(), session, user, room_id);
+                if admits { self.to_room(room_id) } else { self.to_person(user) }
             }
-            T::Room | T::Follow if leaves(entry) && is_public_for(&entry.sender_id) => {
+            C::Room(_) | C::Follow(_) if leaves(entry) && is_public_for(user) => {
                 self.route_of_leaving(entry)
             }
-            T::Create if room_id.is_empty() => self.route_of_group(entry),
-            T::Chat | T::Delete | T::Edit | T::React | T::Pin => self.to_room(room_id),
-            T::Topic | T::Mode | T::Kick | T::Create | T::Invite | T::Room => self.to_room(room_id),
-            T::Team => content.parse().map_or(Route::Local, |it| self.route_of_team(&it)),
-            T::Person if let Ok(Naming { user, .. }) = content.parse() => {
-                self.to_person(user.as_deref().unwrap_or(&entry.sender_id))
+            C::Create(_) | C::Unreadable(Fallback::Create) if room_id.is_empty() => {
+                self.route_of_group(entry)
             }
-            T::Account => content.parse().map_or(Route::Local, |it| self.route_of_account(it)),
-            T::Import => {
-                imports::item_of(entry).map_or(Route::Local, |it| self.route_of_import(&it))
+            C::Chat | C::Delete(_) | C::Edit(_) | C::React(_) | C::Pin(_) => self.to_room(room_id),
+            C::Topic(_) | C::Mode(_) | C::Kick(_) => self.to_room(room_id),
+            C::Create(_) | C::Invite(_) | C::Room(_) => self.to_room(room_id),
+            C::Unreadable(_) if is_talk(entry) || is_about_room(entry) => self.to_room(room_id),
+            C::Team(change) => self.route_of_team(change),
+            C::Person(naming) => self.to_person(naming.user.as_deref().unwrap_or(user)),
+            C::Account(order) => self.route_of_account(order.clone()),
+            C::Import(item) => self.route_of_import(item),
+            C::Login(change) => self.route_of_login(change),
+            C::Register(Registration { verifier: Some(_), .. }, _)
+                if !self.0.people.has_account(user) =>
+            {
+                self.to_new_person(user)
             }
-            T::Login => self.route_of_login(entry),
-            T::ClientJoin if !self.0.people.has_account(&entry.sender_id) => {
-                match content.parse() {
-                    Ok(Registration { verifier: Some(_), .. }) => {
-                        self.to_new_person(&entry.sender_id)
-                    }
-                    _ => Route::Refused(Denial::NotAuthenticated),
-                }
+            C::Register(..) | C::SessionProfile(_) | C::Unreadable(_)
+                if entry.kind() == Kind::ClientJoin && !self.0.people.has_account(user) =>
+            {
+                Route::Refused(Denial::NotAuthenticated)
             }
-            // What an account does for itself, and what a site does for itself.
-            T::ClientJoin | T::ClientLeave | T::JoinRoom | T::LeaveRoom | T::Rename | T::Away => {
-                Route::Local
-            }
-            T::Read | T::ReadThread | T::Follow | T::Mark | T::Profile | T::Person | T::Push => {
-                Route::Local
-            }
-            T::Upload | T::CancelUpload | T::FileSynced | T::Timer | T::Audit => Route::Local,
-            T::Delivered => Route::Local,
-            T::Noop | T::Forget | T::Erase | T::Upgrade | T::Migrate | T::Members | T::Site => {
-                Route::Local
-            }
-            T::Certificate | T::Enrol | T::Mail | T::Settings => Route::Local,
-            T::Rules0_6 | T::Rules0_7 | T::Quotation => Route::Local,
-            // Never appended.
-            T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
-                Route::Local
-            }
-            T::Search | T::Stats | T::Thread | T::Rooms | T::Marked | T::Home | T::Inbox => {
-                Route::Local
-            }
-            T::People | T::Download | T::Typing | T::Update => Route::Local,
-            T::Directory | T::Roster | T::Resolve | T::Events | T::Command => Route::Local,
-            T::Presence | T::Resume | T::Hello | T::Ack | T::Error | T::Join | T::Sync => {
-                Route::Local
-            }
-            T::MetadataUpdate | T::Election | T::ElectionOk | T::Coordinator => Route::Local,
-            T::RequestVote | T::AppendEntries | T::InstallSnapshot => Route::Local,
-            T::TimeoutNow | T::ReadIndex => Route::Local,
+            // What an account does for itself.
+            C::Register(..) | C::SessionProfile(_) | C::ClientLeave(_) => Route::Local,
+            C::JoinRoom(_) | C::LeaveRoom(_) | C::Rename(_) | C::Follow(_) => Route::Local,
+            C::Away(_) | C::Read(_) | C::ReadThread(_) | C::Mark(_) | C::Timer(_) => Route::Local,
+            C::Delivered(_) | C::Profile(_) | C::Push(_) | C::Mail(_) => Route::Local,
+            C::Upload(_) | C::CancelUpload(_) | C::FileSynced(_) => Route::Local,
+            // What a site does for itself.
+            C::Forget(_) | C::Erase(_) | C::EraseReactions(_) | C::Audit(_) => Route::Local,
+            C::Enrol(_) | C::Certificate(_) | C::Settings(_) | C::Site(_) => Route::Local,
+            C::Noop(_) | C::Rules(_) => Route::Local,
+            C::OutdatedAccount | C::Nothing | C::Unreadable(_) => Route::Local,
         }
     }
 
     /// The account whose logins or marks `entry` may change.
-    fn account_of(self, entry: &Message) -> String {
+    pub(super) fn account_of(self, entry: &Decoded) -> String {
         use AccountContent as A;
-        match entry.kind() {
-            Kind::Account
-                if let Ok(
-                    A::Reset { name, .. } | A::Token { name, .. } | A::Revoke { name, .. },
-                ) = entry.content.parse() =>
-            {
-                name.into()
-            }
-            Kind::Login if let Ok(LoginEntry::SignedOn(it)) = entry.content.parse() => {
-                let known = self.0.people.name_of_subject(&it.identity.subject).cloned();
-                known.or(it.link.map(|it| it.0.into())).unwrap_or_default()
-            }
-            Kind::Login if let Ok(LoginEntry::Exchange { name, .. }) = entry.content.parse() => {
-                name.into()
-            }
-            Kind::Mail if let Ok(MailEntry::Of(name, _)) = entry.content.parse() => name,
-            _ => entry.sender_id.clone(),
+        let change = entry.change();
+        if let Change::Login(LoginEntry::SignedOn(signed)) = change {
+            let known = self.0.people.name_of_subject(&signed.identity.subject).cloned();
+            known.or(signed.link.as_ref().map(|(name, _)| name.to_string())).unwrap_or_default()
+        } else if let Change::Login(LoginEntry::Exchange { name, .. })
+        | Change::Account(AccountEntry {
+            change: A::Reset { name, .. } | A::Token { name, .. } | A::Revoke { name, .. },
+            ..
+        }) = change
+        {
+            name.to_string()
+        } else if let Change::Mail(MailEntry::Of(name, _)) = change {
+            name.clone()
+        } else {
+            entry.sender_id.clone()
         }
     }
 
     /// Refuses what the next home of an account would not learn of. Its sessions can still come, read and go.
-    fn check_moving(self, entry: &Message) -> Result<(), Denial> {
-        let (name, sites) = (self.account_of(entry), &self.0.sites);
-        let is_harmless = || match entry.kind() {
-            Kind::ClientJoin => {
-                entry.content.parse().is_ok_and(|it: Registration| it.verifier.is_none())
-            }
-            Kind::ClientLeave
-            | Kind::JoinRoom
-            | Kind::LeaveRoom
-            | Kind::Delivered
-            | Kind::Read
-            | Kind::ReadThread => true,
-            _ => {
-                entry.session.is_none()
-                    || entry.kind() == Kind::Erase
-                    || self.0.people.has_stored(entry)
-                    || entry.duplicate_key().is_some_and(|it| sites.is_waiting(it))
-            }
+    pub(super) fn check_moving(self, entry: &Decoded) -> Result<(), Denial> {
+        use Kind::{
+            ClientJoin, ClientLeave, Delivered, Erase, JoinRoom, LeaveRoom, Read, ReadThread,
         };
-        match entry.kind() {
-            Kind::Login if sites.has_rules(V0_5) && sites.is_elsewhere(&name) => Err(ELSEWHERE),
-            _ if sites.directory.is_frozen(&Class::Person.of(&name)) && !is_harmless() => {
-                Err(MOVING)
+        let (name, sites) = (self.account_of(entry), &self.0.sites);
+        let is_harmless = || {
+            if entry.kind() == ClientJoin {
+                return matches!(entry.change(), Change::Register(login, _) if login.verifier.is_none());
             }
-            _ => Ok(()),
+            matches!(
+                entry.kind(),
+                ClientLeave | JoinRoom | LeaveRoom | Delivered | Read | ReadThread | Erase
+            ) || entry.session.is_none()
+                || self.0.people.has_stored(entry)
+                || entry.duplicate_key().is_some_and(|key| sites.is_waiting(key))
+        };
+        if entry.kind() == Kind::Login && sites.has_rules(V0_5) && sites.is_elsewhere(&name) {
+            return Err(ELSEWHERE);
         }
+        if sites.directory.is_frozen(&Class::Person.of(&name)) && !is_harmless() {
+            return Err(MOVING);
+        }
+        Ok(())
     }
 
     fn route_of_team(self, change: &TeamChange) -> Route {
@@ -268,8 +247,8 @@ impl Router<'_> {
         }
     }
 
-    fn route_of_group(self, entry: &Message) -> Route {
-        if self.0.rooms.group_of(&members_of(entry)).is_some() {
+    fn route_of_group(self, entry: &Decoded) -> Route {
+        if self.0.rooms.group_of(&entry.members()).is_some() {
             return Route::Local;
         }
         let name = self.0.rights().free_group_name(&self.0.sites, self.0.now, entry);
@@ -304,18 +283,19 @@ impl Router<'_> {
         Route::OnlyHere(subject)
     }
 
-    fn route_of_login(self, entry: &Message) -> Route {
-        match entry.content.parse() {
-            Ok(LoginEntry::SignedOn(it))
-                if it.link.is_none()
-                    && self.0.people.name_of_subject(&it.identity.subject).is_none() =>
+    fn route_of_login(self, change: &LoginEntry) -> Route {
+        match change {
+            LoginEntry::SignedOn(signed)
+                if signed.link.is_none()
+                    && self.0.people.name_of_subject(&signed.identity.subject).is_none() =>
             {
-                self.to_new_person(&it.identity.name)
+                self.to_new_person(&signed.identity.name)
             }
-            Ok(LoginEntry::Require { name, .. } | LoginEntry::Reset { name }) => {
-                self.to_person(&name)
-            }
-            _ => Route::Local,
+            LoginEntry::Require { name, .. } | LoginEntry::Reset { name } => self.to_person(name),
+            LoginEntry::SignedOn(_)
+            | LoginEntry::Token { .. }
+            | LoginEntry::Exchange { .. }
+            | LoginEntry::Outdated => Route::Local,
         }
     }
 
@@ -370,124 +350,5 @@ impl Router<'_> {
             _ => None,
         };
         subject.map_or(Route::Local, Route::OnlyHere)
-    }
-}
-
-impl ReplicatedStorage {
-    /// Applies an entry of this site's own clients or servers.
-    pub(super) fn route_own(&mut self, entry: &Entry, before_ms: u64) -> Effect {
-        if let Err(denial) = Router(self).check_moving(entry) {
-            return Effect::Refused(denial);
-        }
-        let subject = match Router(self).route_of(entry) {
-            Route::Local => return self.decide_locally(entry, before_ms),
-            Route::Refused(denial) => return Effect::Refused(denial),
-            Route::OnlyHere(subject) if self.sites.directory.is_foreign(&subject) => {
-                return Effect::Refused(ELSEWHERE);
-            }
-            Route::Home(subject) | Route::OnlyHere(subject) => subject,
-        };
-        if self.sites.directory.home(&subject).is_none() {
-            // A room that is not made gets no home.
-            if self.sites.has_rules(V0_5)
-                && matches!(entry.kind(), Kind::Room | Kind::Create)
-                && !leaves(entry)
-                && let Some(Err(denial)) =
-                    entry.session.as_ref().map(|it| self.people.must_be(Role::Member, it))
-            {
-                return Effect::Refused(denial);
-            }
-            let own = self.sites.directory.own.clone();
-            if self.sites.grants_itself(&subject, entry) {
-                self.move_home(&subject, own);
-            } else {
-                self.grant(&subject, own);
-            }
-        }
-        let is_urgent = self.sites.has_rules(V0_5)
-            && self.sites.standing == Standing::CatchingUp
-            && self.sites.is_in_charge(&subject)
-            && Withdrawal::of(entry).is_some_and(|it| {
-                it.lowers(&self.people, &subject.name)
-                    && it.is_allowed(self.rights(), entry, &subject.name)
-            });
-        if (self.sites.publishes(&subject) || is_urgent)
-            && !self.sites.outbox.queues.contains_key(&subject)
-        {
-            self.decide(&subject, entry, before_ms)
-        } else {
-            self.defer(subject, entry)
-        }
-    }
-
-    /// Carries out `entry` as the home of `subject`.
-    pub(super) fn decide(&mut self, subject: &Subject, entry: &Entry, before_ms: u64) -> Effect {
-        let (accounts, is_new) = (
-            self.people.accounts().len(),
-            self.sites.directory.value(subject) == Some(&Value::Granted),
-        );
-        self.sites.is_deciding = self.sites.has_rules(V0_5);
-        let effect = self.carry_out(entry, before_ms);
-        if is_new || !is_talk(entry) {
-            self.publisher().publish_subject(subject, (effect == Effect::Noted).then_some(entry));
-        }
-        self.sites.is_deciding = false;
-        if self.people.accounts().len() < accounts {
-            self.note_removed_account();
-        } else if entry.kind() == Kind::Account
-            && let Ok(AccountEntry { webhook: Some(webhook), .. }) = entry.content.parse()
-        {
-            self.publisher().publish_room(&webhook.room, None);
-        }
-        effect
-    }
-
-    fn decide_locally(&mut self, entry: &Entry, before_ms: u64) -> Effect {
-        let (room_id, content) = (&entry.room_id, &entry.content);
-        let founds_room = entry.kind() == Kind::JoinRoom
-            && content.parse().is_ok_and(|it: Entrance| it.unused_at.is_some());
-        if founds_room && self.sites.directory.is_foreign(&Class::Room.of(room_id)) {
-            let plain =
-                Message::clone(entry).with_content(&Entrance { unused_at: None, key: None });
-            return self.carry_out(&plain.into(), before_ms);
-        }
-        let hooked = match (entry.kind() == Kind::Account).then(|| content.parse()) {
-            Some(Ok(AccountContent::Revoke { name, .. })) => self.people.rooms_of_webhooks(&name),
-            _ => Vec::new(),
-        };
-        let last = if entry.kind() == Kind::Erase { self.stamps().last_stamp(room_id) } else { 0 };
-        let effect = self.carry_out(entry, before_ms);
-        hooked.iter().for_each(|room_id| self.publisher().publish_room(room_id, None));
-        match entry.kind() {
-            Kind::JoinRoom if founds_room => self.publisher().publish_room(room_id, None),
-            Kind::Away | Kind::Profile | Kind::ClientJoin => {
-                self.publisher().publish_person(&entry.sender_id);
-            }
-            Kind::Login | Kind::Account if self.sites.has_rules(V0_5) => {
-                let name = Router(self).account_of(entry);
-                self.publisher().publish_person(&name);
-            }
-            Kind::Migrate if effect == Effect::Noted => {
-                self.sites.directory.forget_writers();
-                self.publisher().publish_all();
-            }
-            Kind::Read
-                if self.now.has_rules(V0_6)
-                    && partners(room_id).is_none()
-                    && effect == Effect::Noted =>
-            {
-                let marker_ms = self.marks.read_until(&entry.sender_id, room_id).unwrap_or(0);
-                let last = self.stamps().last_stamp(room_id);
-                self.sites.readings.note(room_id, last, marker_ms);
-            }
-            Kind::Forget => self.publisher().publish_all(),
-            Kind::Erase => match content.parse() {
-                Ok(Erase::Finished(_)) => self.publisher().publish_all(),
-                Ok(Erase::Old(_)) => self.publisher().publish_room(room_id, None),
-                _ => self.mirror().keep_row_local(room_id, last),
-            },
-            _ => {}
-        }
-        effect
     }
 }

@@ -13,6 +13,7 @@ use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message};
+use crate::server::chat_state::Change;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -225,7 +226,7 @@ impl Stamps<'_> {
                 (self.stamp_at(room_id, of)?, Body::Changed { cause: details.cause, marks, text })
             }
             (Item::Message(_), Some(said)) => {
-                (self.stamp_named_by(&said)?, self.said(said, details))
+                (self.stamp_named_by(&said, &Change::Chat)?, self.said(said, details))
             }
             (Item::Tombstone { .. }, Some(said)) => {
                 (self.stamp_at(room_id, details.thread.unwrap_or(0))?, self.said(said, details))

@@ -12,16 +12,15 @@ use super::directory::{Class, Subject, Value};
 use super::outbox::session_of;
 use super::standing::{Site, Standing};
 use super::views::Publisher;
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{
-    AccessChange, AccountContent, Invite, Kick, Mode, ModeChange, Role, Rule,
-};
+use crate::domain::content::{AccessChange, AccountContent, ModeChange, Role, Rule};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::files::RESERVED_MS;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Denial, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
+use crate::server::chat_state::{
+    Change, Decoded, Denial, Effect, People, PeopleEditor, ReplicatedStorage, Rights,
+};
 use crate::server::planted::ChatFault;
 
 /// The most entries in the record of a site. Further ones follow as these leave the outbox.
@@ -49,33 +48,41 @@ fn grants(rule: &Rule) -> bool {
 }
 
 impl Withdrawal {
-    pub(super) fn of(entry: &Message) -> Option<Self> {
-        let content = Some(&entry.content).filter(|_| !ChatFault::DroppedRemoval.is_planted())?;
-        Some(match entry.kind() {
-            Kind::Kick => {
-                Self::Member(content.parse::<Kick>().ok()?.user.into(), MemberChange::End)
-            }
-            Kind::Invite if let Ok(Invite { user, remove: true }) = content.parse() => {
-                Self::Member(user.into(), MemberChange::End)
-            }
-            Kind::Room | Kind::Follow if super::routing::leaves(entry) => {
-                Self::Member(entry.sender_id.clone(), MemberChange::End)
-            }
-            Kind::Mode => match content.parse::<Mode>().ok()?.change {
-                ModeChange::Member(user) => {
-                    Self::Member(user.into(), MemberChange::Moderate(false))
-                }
-                ModeChange::Rule(rule) if !grants(&rule) => Self::Mode(ModeChange::Rule(rule)),
-                ModeChange::NoRule(rule) if grants(&rule) => Self::Mode(ModeChange::NoRule(rule)),
-                _ => return None,
-            },
-            Kind::Room => {
-                let change = content.parse::<RoomChange>().ok().filter(|it| !it.is_new)?;
+    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
+    #[deny(clippy::wildcard_enum_match_arm)]
+    pub(super) fn of(entry: &Decoded) -> Option<Self> {
+        use Change as C;
+        let end = |user: &str| Self::Member(user.into(), MemberChange::End);
+        match entry.change() {
+            _ if ChatFault::DroppedRemoval.is_planted() => None,
+            _ if super::routing::leaves(entry) => Some(end(&entry.sender_id)),
+            C::Kick(kick) => Some(end(&kick.user)),
+            C::Invite(invite) => invite.remove.then(|| end(&invite.user)),
+            C::Mode(mode) => Self::of_mode(mode.change.clone()),
+            C::Room(room) => {
                 let [is_private, is_archived] =
-                    [change.private, change.archived].map(|it| it == Some(true));
-                (is_private || is_archived).then_some(Self::Close { is_private, is_archived })?
+                    [room.private, room.archived].map(|flag| flag == Some(true));
+                (!room.is_new && (is_private || is_archived))
+                    .then_some(Self::Close { is_private, is_archived })
             }
-            Kind::Account => return Self::of_account(content.parse().ok()?),
+            C::Account(order) => Self::of_account(order.clone()),
+            C::Chat | C::Delete(_) | C::Edit(_) | C::React(_) | C::Pin(_) | C::Forget(_) => None,
+            C::Erase(_) | C::EraseReactions(_) | C::Import(_) | C::Register(..) => None,
+            C::SessionProfile(_) | C::ClientLeave(_) | C::JoinRoom(_) | C::LeaveRoom(_) => None,
+            C::Rename(_) | C::Create(_) | C::Follow(_) | C::Topic(_) | C::Away(_) => None,
+            C::Read(_) | C::ReadThread(_) | C::Mark(_) | C::Timer(_) | C::Delivered(_) => None,
+            C::OutdatedAccount | C::Login(_) | C::Person(_) | C::Profile(_) | C::Team(_) => None,
+            C::Push(_) | C::Mail(_) | C::Upload(_) | C::CancelUpload(_) | C::FileSynced(_) => None,
+            C::Audit(_) | C::Enrol(_) | C::Certificate(_) | C::Settings(_) | C::Site(_) => None,
+            C::Noop(_) | C::Rules(_) | C::Nothing | C::Unreadable(_) => None,
+        }
+    }
+
+    fn of_mode(change: ModeChange) -> Option<Self> {
+        Some(match change {
+            ModeChange::Member(user) => Self::Member(user.into(), MemberChange::Moderate(false)),
+            ModeChange::Rule(rule) if !grants(&rule) => Self::Mode(ModeChange::Rule(rule)),
+            ModeChange::NoRule(rule) if grants(&rule) => Self::Mode(ModeChange::NoRule(rule)),
             _ => return None,
         })
     }
@@ -103,7 +110,7 @@ impl Withdrawal {
     }
 
     /// Whether the sender of `entry` may do this to the room or account `name`, as far as this site knows.
-    pub(super) fn is_allowed(&self, rights: Rights, entry: &Message, name: &str) -> bool {
+    pub(super) fn is_allowed(&self, rights: Rights, entry: &Decoded, name: &str) -> bool {
         let Some(id) = session_of(entry) else { return true };
         let (is_at_least, manages) = (
             |role| rights.people.must_be(role, id).is_ok(),
@@ -156,7 +163,7 @@ impl Withdrawal {
             _ => (AccountContent::Disable { name, disabled: true }, false),
         };
         let order = AccountEntry { change, device: String::new(), webhook: None, restricted };
-        let effect = editor.manage(&Message::of(Kind::Account, "").with_content(&order));
+        let effect = editor.manage(&Message::of(Kind::Account, ""), order);
         if matches!(self, Self::Disable { removes: true }) {
             Effect::Refused(Denial::NotAllowed)
         } else {
@@ -170,8 +177,7 @@ impl PeopleEditor<'_> {
     pub(super) fn enforce_waiting(&mut self) {
         let (outbox, trail) = (&self.sites.outbox, std::mem::take(self.trail));
         for (number, subject) in &outbox.firm {
-            if let Some(withdrawal) = outbox.get(subject, *number).and_then(|it| Withdrawal::of(it))
-            {
+            if let Some(withdrawal) = outbox.get(subject, *number).and_then(Withdrawal::of) {
                 withdrawal.enforce(self, &subject.name);
             }
         }
@@ -203,7 +209,7 @@ impl ReplicatedStorage {
         &mut self,
         subject: &Subject,
         number: Stamp,
-        entry: &Message,
+        entry: &Decoded,
     ) -> bool {
         if self.sites.has_rules(V0_5) {
             self.files.keep_uploads(&self.people, entry, self.now.ms + RESERVED_MS);

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::*;
 
 /// Applies the next entry, to a state that has passed through a snapshot.
-fn append(
+pub(super) fn append(
     state: &mut ReplicatedStorage,
     (kind, sender, id): (&str, &str, &str),
     content: Value,
@@ -19,7 +19,7 @@ fn append(
 }
 
 /// The account bob has sent the message 3.
-fn with_bob(is_upgraded: bool) -> ReplicatedStorage {
+pub(super) fn with_bob(is_upgraded: bool) -> ReplicatedStorage {
     let mut state = ReplicatedStorage::new();
     append(&mut state, ("NOOP", "n1", "blocks-4096"), json!({}));
     let registration =

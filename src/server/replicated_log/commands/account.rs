@@ -13,19 +13,22 @@
 
 use std::borrow::Cow;
 
+use super::own_login::{LinkRequest, permit_link};
 use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_all_run};
-use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
+use crate::domain::content::{
+    AccessChange, AccountContent, NewLogin, OUTDATED, OwnLogin, Position, Role,
+};
 use crate::domain::ids::Name;
-use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::request_checks::{check_id, invalid, parse, tag_of};
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
 use crate::domain::{Cause, Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
-use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::AccountEntry;
-use crate::server::chat_state::accounts::factor::proof_in;
+use crate::server::chat_state::accounts::factor::FactorProof;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
+use crate::server::chat_state::{Change, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
@@ -42,15 +45,30 @@ const ACCOUNTS_TOLD: usize = 100;
 
 pub(super) const HANDLER: Handler = Handler { request, append, tell, answer, ..PLAIN };
 
+/// The content of an ACCOUNT request.
+enum AccountRequest {
+    OwnLogin(OwnLogin),
+    Link(LinkRequest),
+    Manage(AccountEntry),
+}
+
+impl AccountRequest {
+    fn of(msg: &Message) -> Result<Self, RequestError> {
+        match &*tag_of(msg)? {
+            "own" | "remember" | "devices" | "forget" => parse(msg).map(Self::OwnLogin),
+            "link" => parse(msg).map(Self::Link),
+            _ => parse(msg).map(Self::Manage),
+        }
+    }
+}
+
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;
-    if let Ok(asked) = msg.content.parse() {
-        return engine.handle_own_login(core, request, asked);
-    }
-    if let Ok(asked) = msg.content.parse() {
-        return super::own_login::permit_link(engine, core, request, asked);
-    }
-    let asked: AccountContent = parse(msg)?;
+    let AccountEntry { change: asked, webhook, restricted, .. } = match AccountRequest::of(msg)? {
+        AccountRequest::OwnLogin(asked) => return engine.handle_own_login(core, request, asked),
+        AccountRequest::Link(asked) => return permit_link(engine, core, request, asked),
+        AccountRequest::Manage(order) => order,
+    };
     let session = &core.author_of(request)?;
     if !request.session.is_empty() {
         engine.storage.people.check_request(session, &asked).map_err(|it| it.of(msg))?;
@@ -62,7 +80,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, &engine.log, core, msg, &asked)?;
-    let AccountEntry { webhook, restricted, .. } = parse(msg)?;
     if restricted {
         if !matches!(
             asked,
@@ -112,14 +129,14 @@ fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
     }
 }
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
     // An older member would make an ordinary guest.
     let is_early = engine.log.member_before(UPGRADE_SINCE).is_some()
         && !engine.storage.now.has_rules(V0_4)
-        && entry.content.parse().is_ok_and(|it: AccountEntry| it.restricted);
+        && matches!(change, Change::Account(order) if order.restricted);
     if is_early || engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.
-        entry.to_mut().content = Content::Empty;
+        (entry.to_mut().content, *change) = (Content::Empty, Change::OutdatedAccount);
     }
     true
 }
@@ -128,9 +145,11 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Managed {
         engine.managed_at = engine.storage.applied();
         // A browser's login adds a token, which ends no session and is no news. A webhook may be a new account.
-        if let Ok(AccountEntry {
-            change: AccountContent::Token { token, .. }, webhook: None, ..
-        }) = done.entry.content.parse()
+        if let Change::Account(AccountEntry {
+            change: AccountContent::Token { token, .. },
+            webhook: None,
+            ..
+        }) = done.entry.change()
         {
             let now_ms = engine.storage.log_time_ms();
             engine.logins.note_expiry(token.lasts_ms.map(|ms| now_ms.saturating_add(ms)));
@@ -179,10 +198,12 @@ impl LogEngine {
     /// encrypted request can hold it back, and deliver it after the operator has repeated it and has changed the account again.
     pub(crate) fn is_outdated(&self, entry: &Message) -> bool {
         let Some(Position::Sequence(known)) = entry.position else { return false };
-        let is_change = |it: &Entry| match it.kind() {
-            Kind::Account => !it.content.is_empty(),
-            Kind::ClientJoin => proof_in(it).is_some_and(|factor| factor.replaces),
-            _ => super::login::is_of_admin(it),
+        let is_change = |entry: &Entry| {
+            let change = Change::of(entry);
+            matches!(
+                &change,
+                Change::Account(_) | Change::Register(_, Some(FactorProof { replaces: true, .. }))
+            ) || matches!(&change, Change::Login(login) if super::login::is_of_admin(login))
         };
         let mut waiting = self.storage.applied().max(known) + 1..=self.log.last();
         self.managed_at > known

@@ -9,10 +9,9 @@ use crate::domain::keyed_id::KeyedId;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, Refusal, RequestError};
-use crate::server::chat_state::Effect;
-use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
+use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -21,7 +20,7 @@ use crate::server::replicated_log::services::files;
 
 pub(super) const HANDLER: Handler = Handler { append, is_certain: true, tell, ..PLAIN };
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+fn append(engine: &LogEngine, entry: &mut Cow<Message>, _: &mut Change) -> bool {
     if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
         entry.to_mut().content = Content::Text(plain);
     }

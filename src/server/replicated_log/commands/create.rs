@@ -18,8 +18,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Request { session, msg, .. } = request;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let entry = request.entry(&parse::<Create>(msg)?).in_room(&msg.room_id);
-    let (members, is_group) = (members_of(&entry), msg.room_id.is_empty());
+    let create: Create = parse(msg)?;
+    let entry = request.entry(&create).in_room(&msg.room_id);
+    let (members, is_group) = (members_of(request.user, &create.members), msg.room_id.is_empty());
     if members.len() > MEMBERS_MAX || is_group && members.len() < 3 {
         let reason = format!(
             "a group has 3 to {MEMBERS_MAX} members, and a new room at most {MEMBERS_MAX}; INVITE adds more to a room"
@@ -50,7 +51,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let entry = &answer.entry;
     if answer.is_connected(core) && !answer.refuse(core, &entry.message_id, step) {
         let group =
-            entry.room_id.is_empty().then(|| engine.storage.rooms.group_of(&members_of(entry)));
+            entry.room_id.is_empty().then(|| engine.storage.rooms.group_of(&entry.members()));
         let ack = core.ack(entry).in_room(group.flatten().unwrap_or(&entry.room_id));
         step.cm.send_to_conn(answer.conn, &ack.to_frame());
     }

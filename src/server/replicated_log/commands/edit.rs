@@ -8,6 +8,7 @@ use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::Edit;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Message};
+use crate::server::chat_state::Change;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
@@ -22,11 +23,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     engine.change_message(core, request, edit.index, &edit)
 }
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
-    if let Ok(Edit { index, text }) = entry.content.parse()
-        && let Some(text) = super::chat::without_needless_marks(engine, &text)
+fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
+    if let Change::Edit(edit) = change
+        && let Some(text) = super::chat::without_needless_marks(engine, &edit.text)
     {
-        *entry = Cow::Owned(Message::clone(entry).with_content(&Edit { index, text }));
+        edit.text = text;
+        *entry = Cow::Owned(Message::clone(entry).with_content(edit));
     }
     true
 }
@@ -56,7 +58,7 @@ impl LogEngine {
 pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let entry = done.entry;
     if done.applied == Effect::Noted
-        && let Some((of, seq)) = target_of(entry).zip(entry.seq)
+        && let Some((of, seq)) = target_of(entry, entry.change()).zip(entry.seq)
         // Its block was just made, and is in memory.
         && let Ok(update) = engine.storage.messages.update_by(&entry.room_id, of, seq)
     {

@@ -12,6 +12,7 @@ use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
 use crate::domain::content::enrolment::Enrolment;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RequestError, Token};
+use crate::server::chat_state::Change;
 use crate::server::chat_state::enrolment::EnrolEntry;
 use crate::server::core::not_ready;
 
@@ -59,10 +60,10 @@ fn refusal(msg: &Message, why: &str) -> RequestError {
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let Answer { conn, entry, .. } = answer;
-    let told = match (entry.content.parse(), &core.config.key) {
-        (Ok(EnrolEntry::Redeem { token, attempt, .. }), Some(key)) => {
+    let told = match (entry.change(), &core.config.key) {
+        (Change::Enrol(EnrolEntry::Redeem { token, attempt, .. }), Some(key)) => {
             if let Some(why) =
-                engine.storage.join_tokens.why_no_enrolment(engine.storage.now, &token, &attempt)
+                engine.storage.join_tokens.why_no_enrolment(engine.storage.now, token, attempt)
             {
                 core.refuse(*conn, &refusal(entry, why), step);
                 return;

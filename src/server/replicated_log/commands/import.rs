@@ -20,12 +20,10 @@ use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::Denial;
-use crate::server::chat_state::Overview;
-use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::upgrade::{MIGRATE_SINCE, UPGRADE_SINCE};
+use crate::server::chat_state::{Change, Denial, Overview};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
 
@@ -97,7 +95,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         let error = RequestError::ChangeRefused { message_id, reason, later: false };
         core.refuse(*conn, error.because(refusal.cause()), step);
     } else if is_last {
-        let reserved = matches!(item_of(entry), Some(ImportItem::File(..)))
+        let reserved = matches!(entry.change(), Change::Import(ImportItem::File(..)))
             .then(|| engine.storage.files.reserved_by(entry));
         let path = reserved
             .flatten()

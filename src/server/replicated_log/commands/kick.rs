@@ -5,6 +5,7 @@ use super::{
 };
 use crate::domain::content::Kick;
 use crate::domain::{Index, Kind, Message, RequestError};
+use crate::server::chat_state::Change;
 use crate::server::core::Request;
 use crate::server::engine::CoreEvent;
 
@@ -33,8 +34,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     engine.logins.end_unseen_sessions(core, done.step);
     let Some(notice) = notice_of(&engine.storage, done) else { return };
-    let Ok(Kick { user, .. }) = notice.content.parse() else { return };
-    let (sessions, room_id) = (core.presence.sessions_of(&user).iter(), &notice.room_id);
+    let Change::Kick(Kick { user, .. }) = done.entry.change() else { return };
+    let (sessions, room_id) = (core.presence.sessions_of(user).iter(), &notice.room_id);
     let sessions: Vec<String> =
         sessions.filter(|it| core.presence.is_in(it, room_id)).cloned().collect();
     if !sessions.is_empty() {

@@ -2,18 +2,17 @@
 
 use std::borrow::Cow;
 
-use serde::Deserialize;
 use serde_json::json;
 
 use super::own_login::device_name;
 use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, account, must_have_account};
 use crate::domain::content::login::LoginRequest;
 use crate::domain::content::{Position, Role};
-use crate::domain::request_checks::{check_id, parse};
+use crate::domain::request_checks::{check_id, parse, tag_of};
 use crate::domain::{Kind, Message, RequestError, Token};
 use crate::server::chat_state::accounts::logins::LoginEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
-use crate::server::chat_state::{Denial, ReplicatedStorage};
+use crate::server::chat_state::{Change, Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::proof::must_prove;
@@ -24,16 +23,11 @@ use crate::server::step::Step;
 
 pub(super) const HANDLER: Handler = Handler { request, append, tell, answer, ..PLAIN };
 
-#[derive(Deserialize)]
-struct Tag {
-    kind: String,
-}
-
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;
     check_id(msg)?;
     core.charge(conn, REQUEST_WORK, step);
-    if matches!(&*parse::<Tag>(msg)?.kind, "begin" | "finish" | "jwt") {
+    if matches!(&*tag_of(msg)?, "begin" | "finish" | "jwt") {
         return sign_on::request(engine, core, request, parse(msg)?);
     }
     let change = match parse(msg)? {
@@ -66,7 +60,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         LoginRequest::Reset { name } => LoginEntry::Reset { name },
     };
     let mut entry = Message::of(Kind::Login, user).with_content(&change);
-    if is_of_admin(&entry) {
+    if is_of_admin(&change) {
         must_be_admin(&engine.storage, core, request)?;
         if let LoginEntry::Reset { name } | LoginEntry::Require { name, required: false } = &change
         {
@@ -89,13 +83,9 @@ fn name_of_chat(storage: &ReplicatedStorage, core: &Core) -> String {
     format!("{team:.32} ({:.8})", id.unwrap_or_default())
 }
 
-/// Whether `entry` is a LOGIN that only an admin or an operator may ask for.
-pub(super) fn is_of_admin(entry: &Message) -> bool {
-    entry.kind() == Kind::Login
-        && matches!(
-            entry.content.parse(),
-            Ok(LoginEntry::Require { .. } | LoginEntry::Reset { .. })
-        )
+/// Whether only an admin or an operator may ask for `change`.
+pub(super) fn is_of_admin(change: &LoginEntry) -> bool {
+    matches!(change, LoginEntry::Require { .. } | LoginEntry::Reset { .. })
 }
 
 fn must_be_admin(storage: &ReplicatedStorage, core: &Core, request: Request) -> Handled {
@@ -144,9 +134,10 @@ fn invited_as<'a>(
     Ok(&account.display_name)
 }
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
     if engine.is_outdated(entry) {
         *entry = Cow::Owned(Message::clone(entry).with_content(&LoginEntry::Outdated));
+        *change = Change::Login(LoginEntry::Outdated);
     }
     true
 }
@@ -156,7 +147,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         engine.managed_at = engine.storage.applied();
         engine.end_invalid_sessions(core, done.step);
         engine.listeners.ask_all_again(core, Kind::People, done.step);
-    } else if let Ok(LoginEntry::SignedOn(signed)) = done.entry.content.parse() {
+    } else if let Change::Login(LoginEntry::SignedOn(signed)) = done.entry.change() {
         let now_ms = engine.storage.log_time_ms();
         engine.logins.note_expiry(Some(now_ms.saturating_add(signed.identity.lasts_ms)));
     } else {
@@ -165,12 +156,12 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
-    match answer.entry.content.parse() {
-        Ok(LoginEntry::SignedOn(signed)) => {
-            engine.services.sign_on.applied(answer, signed.identity.name, step);
+    match answer.entry.change() {
+        Change::Login(LoginEntry::SignedOn(signed)) => {
+            engine.services.sign_on.applied(answer, signed.identity.name.clone(), step);
         }
-        Ok(LoginEntry::Exchange { old, new, .. }) => {
-            move_code::answer(core, answer, old, new.is_some(), step);
+        Change::Login(LoginEntry::Exchange { old, new, .. }) => {
+            move_code::answer(core, answer, *old, new.is_some(), step);
         }
         _ => (account::HANDLER.answer)(engine, core, answer, step),
     }

@@ -16,10 +16,10 @@ use super::{LogEngine, queries};
 use crate::domain::content::{Release, Role};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Cause, Entry, Kind, Message, Refusal, RequestError};
+use crate::domain::{Cause, Kind, Message, Refusal, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
-use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -63,12 +63,12 @@ const REASON_BYTES_MAX: usize = 500;
 pub(crate) struct Handler {
     /// At the client's server: checks the request, and answers it or submits an entry.
     pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Handled,
-    /// At the leader: whether to append the entry, which it may change.
-    pub(super) append: fn(&LogEngine, &mut Cow<Message>) -> bool,
+    /// At the leader: whether to append the entry. It may rewrite the entry together with its change.
+    pub(super) append: fn(&LogEngine, &mut Cow<Message>, &mut Change) -> bool,
     /// Whether the entry of a known session is never refused, so that `--ack leader` can answer before it is applied.
     pub(super) is_certain: bool,
     /// At every server, before the entry changes the state.
-    pub(super) prepare: fn(&mut LogEngine, &mut Core, &Entry, &Step),
+    pub(super) prepare: fn(&mut LogEngine, &mut Core, &Decoded, &Step),
     /// At every server, after that: tells the clients here.
     pub(super) tell: fn(&mut LogEngine, &mut Core, &mut Committed),
     /// At the client's server: answers the request.
@@ -78,7 +78,7 @@ pub(crate) struct Handler {
 /// No client may request it. Its entry is appended as it is, is told to nobody, and is acknowledged or refused.
 pub(super) const PLAIN: Handler = Handler {
     request: |_, _, request| Err(request.out_of_place()),
-    append: |_, _| true,
+    append: |_, _, _| true,
     is_certain: false,
     prepare: |_, _, _, _| {},
     tell: |_, _, _| {},
@@ -88,6 +88,7 @@ pub(super) const PLAIN: Handler = Handler {
 /// The handler of a message. There is no default, so a new type does not compile without one.
 #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
 #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
+#[deny(clippy::wildcard_enum_match_arm)]
 pub(super) fn handler_of(msg: &Message) -> &'static Handler {
     use Kind as T;
     match msg.kind() {

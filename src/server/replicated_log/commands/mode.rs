@@ -4,7 +4,7 @@ use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::Content;
 use crate::domain::content::{Mode, ModeChange, Rule};
 use crate::domain::request_checks::{invalid, parse};
-use crate::server::chat_state::Denial;
+use crate::server::chat_state::{Change, Denial};
 use crate::server::core::Request;
 use crate::server::core::limits::SHORT_BYTES;
 
@@ -37,7 +37,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     engine.logins.end_unseen_sessions(core, done.step);
     let Some(mut notice) = notice_of(&engine.storage, done) else { return };
-    if let Ok(Mode { change: ModeChange::Rule(Rule::Key(_)) }) = notice.content.parse() {
+    if let Change::Mode(Mode { change: ModeChange::Rule(Rule::Key(_)) }) = done.entry.change() {
         // A user who was removed could return with it.
         notice = notice.with_content(&Mode { change: ModeChange::Rule(Rule::Key(String::new())) });
     }

@@ -15,6 +15,7 @@ use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Kind, RequestError, Token, TokenId};
 use crate::input::{address::meeting_url, keyword};
+use crate::server::chat_state::Change;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::people::groups::GROUP_MEMBERS_MAX;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -117,9 +118,10 @@ pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let is_shown =
-        |change: TeamChange| change.is_for_all() || matches!(change, TeamChange::Command { .. });
-    if done.applied == Effect::Noted && done.entry.content.parse().is_ok_and(is_shown) {
+    if let Change::Team(change) = done.entry.change()
+        && done.applied == Effect::Noted
+        && (change.is_for_all() || matches!(change, TeamChange::Command { .. }))
+    {
         engine.listeners.ask_all_again(core, Kind::Home, done.step);
     }
 }

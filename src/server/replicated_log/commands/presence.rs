@@ -42,12 +42,11 @@ use std::mem;
 use self::missed::received_until;
 use super::away::tell_if_away;
 use super::{Committed, Handler, LogEngine, PLAIN};
-use crate::domain::content::{Connection, Entrance, Presence, Registration, SessionPresence};
-use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
+use crate::domain::content::{Connection, Presence, SessionPresence};
+use crate::domain::{Incarnation, Kind, Message, NodeId};
 use crate::network::ConnId;
 use crate::server::ServerState;
-use crate::server::chat_state::accounts::factor::proof_in;
-use crate::server::chat_state::{Denial, Effect, Online, ReplicatedStorage};
+use crate::server::chat_state::{Change, Decoded, Denial, Effect, Online, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
 use crate::server::replicated_log::login::validity::end_former_owners;
@@ -125,16 +124,15 @@ impl LogEngine {
         if matches!(applied, Effect::Refused(_)) {
             return applied;
         }
-        if entry.kind() == Kind::ClientJoin
-            && let Ok(Registration { connection: Some(connection), verifier, .. }) =
-                entry.content.parse()
+        if let Change::Register(login, factor) = entry.change()
+            && let Some(connection) = &login.connection
         {
-            if verifier.is_some() || proof_in(entry).is_some_and(|it| it.replaces) {
+            if login.verifier.is_some() || factor.as_ref().is_some_and(|proof| proof.replaces) {
                 // The logins with the former password or second factor are over.
                 self.managed_at = self.storage.applied();
                 self.end_invalid_sessions(core, step);
             }
-            return self.connected(core, origin, connection, done);
+            return self.connected(core, origin, connection.clone(), done);
         }
         // The session may have connected to another server since.
         let known = core.presence.get(session).filter(|info| info.server.as_ref() == Some(origin));
@@ -149,33 +147,35 @@ impl LogEngine {
         if entry.kind() == Kind::JoinRoom {
             return self.entered(core, session, entry, step);
         }
-        let Ok(said) = entry.content.parse::<Presence>() else { return applied };
-        match entry.kind() {
-            Kind::ClientJoin => core.note_profile(session, said.profile, step),
-            Kind::LeaveRoom => {
-                core.presence.set_reason(session, said.reason);
-                core.left_room(session, &entry.room_id, step);
-                if core.is_member_here(session, &entry.room_id)
-                    || self.feeds.is_replaying(session, &entry.room_id)
-                {
-                    // Nobody could see this member, or remove it.
-                    self.remove_from_room(core, session, &entry.room_id);
-                    let conn = core.conn_of(session);
-                    let reason = "others do not see you in one of your rooms; connect again";
-                    refuse_all(core, conn, reason, step);
-                }
-            }
-            // The session has connected again since.
-            Kind::ClientLeave if said.epoch < epoch => {}
-            Kind::ClientLeave if said.away => core.presence.set_away(session, step.now),
-            Kind::ClientLeave => {
+        if let Change::SessionProfile(said) = entry.change() {
+            core.note_profile(session, said.profile.clone(), step);
+        } else if let Change::LeaveRoom(said) = entry.change() {
+            core.presence.set_reason(session, said.reason.clone());
+            self.left(core, session, &entry.room_id, step);
+        } else if let Change::ClientLeave(said) = entry.change() {
+            if said.epoch < epoch {
+                // The session has connected again since.
+            } else if said.away {
+                core.presence.set_away(session, step.now);
+            } else {
                 self.storage.note_received(session, said.received);
-                core.presence.set_reason(session, said.reason);
+                core.presence.set_reason(session, said.reason.clone());
                 end_session(core, session, step);
             }
-            _ => {}
         }
         applied
+    }
+
+    /// A session has left a room.
+    fn left(&mut self, core: &mut Core, session: &str, room_id: &str, step: &Step) {
+        core.left_room(session, room_id, step);
+        if core.is_member_here(session, room_id) || self.feeds.is_replaying(session, room_id) {
+            // Nobody could see this member, or remove it.
+            self.remove_from_room(core, session, room_id);
+            let conn = core.conn_of(session);
+            let reason = "others do not see you in one of your rooms; connect again";
+            refuse_all(core, conn, reason, step);
+        }
     }
 
     /// A session came online at the server `origin`.
@@ -220,17 +220,17 @@ impl LogEngine {
     }
 
     /// A session enters a room, if the rules of the room allow it.
-    fn entered(&mut self, core: &mut Core, session: &str, entry: &Entry, step: &Step) -> Effect {
+    fn entered(&mut self, core: &mut Core, session: &str, entry: &Decoded, step: &Step) -> Effect {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if !core.presence.is_member(session, room_id) {
-            let key = entry.content.parse().ok().and_then(|it: Entrance| it.key);
+            let key = if let Change::JoinRoom(entrance) = entry.change() {
+                entrance.key.as_deref()
+            } else {
+                None
+            };
             let members = core.presence.count_in(room_id);
-            let refusal = self.storage.rights().denial_of_join(
-                (session, user),
-                room_id,
-                key.as_deref(),
-                members,
-            );
+            let refusal =
+                self.storage.rights().denial_of_join((session, user), room_id, key, members);
             if let Some(refusal) = refusal {
                 return Effect::Refused(refusal);
             }

@@ -17,7 +17,7 @@ use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::{Effect, ReplicatedStorage};
+use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::{Core, Handled, Request, not_ready};
@@ -65,7 +65,8 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     else {
         return;
     };
-    if let Ok(rename) = done.entry.content.parse::<Rename>() {
+    if let Change::Rename(NewName { name, .. }) = done.entry.change() {
+        let rename = Rename { name: name.clone() };
         core.rename(session, &notice.with_content(&rename), &rename.name, done.step);
         end_former_owners(&engine.storage, core, &rename.name, done.step);
     }

@@ -1,10 +1,10 @@
 //! The end of the pipeline: a client learns what its entry has done.
 
 use super::{LogEngine, handler_after};
+use crate::domain::Message;
 use crate::domain::content::Position;
-use crate::domain::{Entry, Message};
 use crate::network::ConnId;
-use crate::server::chat_state::{Denial, Effect};
+use crate::server::chat_state::{Decoded, Denial, Effect};
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -12,7 +12,7 @@ use crate::server::step::Step;
 #[derive(Clone, Debug)]
 pub(crate) struct Answer {
     pub(crate) conn: ConnId,
-    pub(crate) entry: Entry,
+    pub(crate) entry: Decoded,
     /// The effect of the entry.
     pub(crate) applied: Effect,
 }

@@ -11,9 +11,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::UNPACK_WORK;
-use super::{Request, not_ready};
+use super::{Core, Handled, LogEngine, Request, not_ready};
 use crate::domain::content::bots::{
-    Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, MomentRequest,
+    Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, Moment,
 };
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{invalid, parse};
@@ -56,22 +56,24 @@ pub(in crate::server::replicated_log) const HANDLER: Handler = Handler {
 };
 
 /// RESOLVE with a moment.
-pub(super) const LOCATE: Handler = Handler {
-    request: |engine, core, request| {
-        let Request { conn, session, msg, step, .. } = request;
-        let (MomentRequest { moment }, room_id) = (parse(msg)?, &msg.room_id);
-        let after = engine.readable_after(core, session, room_id);
-        let found = (after < Index::MAX).then(|| engine.storage.messages.index_at(room_id, moment));
-        let found = found.transpose().map_err(|_| engine.blocks.wait(request))?.flatten();
-        core.charge(conn, UNPACK_WORK, step);
-        let (message_id, target) = (msg.message_id.clone(), moment.0.to_string());
-        let index = found.filter(|index| *index > after);
-        let index = index.ok_or(RequestError::NotFound { message_id, target })?;
-        request.reply(core, &Located { index });
-        Ok(())
-    },
-    ..PLAIN
-};
+pub(super) fn locate(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+    moment: Moment,
+) -> Handled {
+    let Request { conn, session, msg, step, .. } = request;
+    let room_id = &msg.room_id;
+    let after = engine.readable_after(core, session, room_id);
+    let found = (after < Index::MAX).then(|| engine.storage.messages.index_at(room_id, moment));
+    let found = found.transpose().map_err(|_| engine.blocks.wait(request))?.flatten();
+    core.charge(conn, UNPACK_WORK, step);
+    let (message_id, target) = (msg.message_id.clone(), moment.0.to_string());
+    let index = found.filter(|index| *index > after);
+    let index = index.ok_or(RequestError::NotFound { message_id, target })?;
+    request.reply(core, &Located { index });
+    Ok(())
+}
 
 /// The page for `asked`. `may_read` says whether the session may read a room now.
 fn page_of(

@@ -1,11 +1,11 @@
 //! HISTORY: a page of a room's messages, since a time or between two indexes. A request for one message needs no JOIN_ROOM.
 
 use super::{Core, Handled, LogEngine, Request};
+use crate::domain::Index;
 use crate::domain::content::{HistoryPage, HistoryRequest};
 use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, Message};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
@@ -25,6 +25,7 @@ const PAGE_ENTRY_BYTES: usize = 200;
 /// Waits like JOIN_ROOM, for the same reason.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
+    let asked = parse::<HistoryRequest>(msg);
     // The page draws a link to a message with the right that a search needs. An admin must join the private room of others first, so
     // that a link alone causes no audited visit.
     let may_quote = |index| {
@@ -36,13 +37,13 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
             || may_look_in(&engine.storage, core, conn, session, &msg.room_id)
-            || single_index(msg).is_some_and(may_quote)
+            || asked.as_ref().ok().and_then(single_index).is_some_and(may_quote)
             || ChatFault::OpenHistory.is_planted()
     };
     if !(Name::is_valid(&msg.room_id) && is_known()) {
         engine.must_be_in(core, request)?;
     }
-    let asked: HistoryRequest = parse(msg)?;
+    let asked = asked?;
     engine.must_be_current(session, msg)?;
     let (mut page, mut bytes, mut indexes) = (HistoryPage::default(), 0, Vec::new());
     let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
@@ -96,9 +97,8 @@ impl LogEngine {
     }
 }
 
-/// The index that `msg` asks for, if it asks for only one.
-fn single_index(msg: &Message) -> Option<Index> {
-    let HistoryRequest { after, before, .. } = parse(msg).ok()?;
+/// The index that a request asks for, if it asks for only one.
+fn single_index(&HistoryRequest { after, before, .. }: &HistoryRequest) -> Option<Index> {
     after?.checked_add(1).filter(|index| before.is_some_and(|end| end.saturating_sub(*index) == 1))
 }
 

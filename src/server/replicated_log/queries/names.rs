@@ -1,7 +1,9 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
+use serde::Deserialize;
+
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
-use crate::domain::content::bots::MomentRequest;
+use crate::domain::content::bots::Moment;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{invalid, parse};
@@ -17,16 +19,53 @@ const FOUND_MAX: usize = 20;
 /// Comparing this many titles is as much work as one item of an answer.
 const TITLES_PER_ITEM: usize = 32;
 
+/// The content of a RESOLVE request. It has no tag: its fields say what it asks.
+#[derive(Deserialize)]
+#[serde(try_from = "ResolveFields")]
+enum ResolveRequest {
+    Mentions(String),
+    Moment(Moment),
+    Names(Resolve),
+}
+
+#[derive(Deserialize)]
+struct ResolveFields {
+    mentions_in: Option<String>,
+    moment: Option<Moment>,
+    of: Option<Sought>,
+    names: Option<Vec<String>>,
+    #[serde(default)]
+    prefer: Prefer,
+}
+
+impl TryFrom<ResolveFields> for ResolveRequest {
+    type Error = &'static str;
+
+    fn try_from(fields: ResolveFields) -> Result<Self, Self::Error> {
+        match fields {
+            ResolveFields { mentions_in: Some(text), .. } => Ok(Self::Mentions(text)),
+            ResolveFields { moment: Some(moment), .. } => Ok(Self::Moment(moment)),
+            ResolveFields { of: Some(of), names: Some(names), prefer, .. } => {
+                Ok(Self::Names(Resolve { of, names, prefer }))
+            }
+            ResolveFields { of: None, .. } => Err("missing field `of`"),
+            ResolveFields { names: None, .. } => Err("missing field `names`"),
+        }
+    }
+}
+
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, .. } = request;
     core.author_of(request)?;
-    if let Ok(asked) = msg.content.parse() {
-        return super::reach::request(engine, core, request, &asked);
-    }
-    if msg.content.parse::<MomentRequest>().is_ok() {
-        return (super::events::LOCATE.request)(engine, core, request);
-    }
-    let Resolve { of, names, prefer } = parse(msg)?;
+    let Resolve { of, names, prefer } = match parse(msg)? {
+        ResolveRequest::Mentions(text) => {
+            return super::reach::request(engine, core, request, &text);
+        }
+        ResolveRequest::Moment(moment) => {
+            return super::events::locate(engine, core, request, moment);
+        }
+        ResolveRequest::Names(asked) => asked,
+    };
     if names.len() > NAMES_MAX {
         return Err(invalid(msg, &format!("ask for at most {NAMES_MAX} names")).into());
     }

@@ -2,7 +2,7 @@
 
 use super::{Core, Handled, LogEngine, Request};
 use crate::domain::ChatText;
-use crate::domain::content::reach::{Reach, ReachRequest, Why};
+use crate::domain::content::reach::{Reach, Why};
 use crate::domain::ids::{partner, partners};
 use crate::server::chat_state::Denial;
 
@@ -10,7 +10,7 @@ pub(super) fn request(
     engine: &LogEngine,
     core: &mut Core,
     request: Request,
-    asked: &ReachRequest,
+    content: &str,
 ) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     let (storage, room_id) = (&engine.storage, &msg.room_id);
@@ -18,7 +18,7 @@ pub(super) fn request(
     if is_of_others || !storage.may_read(session, room_id) {
         return Err(Denial::NO_READER.of(msg).into());
     }
-    let text = ChatText::parse(&asked.mentions_in).text;
+    let text = ChatText::parse(content).text;
     // A guest may not list the accounts.
     let has_account = storage.is_logged_in(session, user);
     let mut reach =

@@ -4,8 +4,8 @@ use std::iter;
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
 use super::{Core, Handled, LogEngine, Request, followed_threads};
-use crate::domain::content::{FollowedThreads, HistoryPage, ThreadRequest};
-use crate::domain::request_checks::parse;
+use crate::domain::content::{HistoryPage, ThreadRequest};
+use crate::domain::request_checks::{invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, Kind, RequestError};
 use crate::server::chat_state::ReplicatedStorage;
@@ -15,6 +15,14 @@ use crate::server::replicated_log::notices::send_messages;
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 50;
 
+/// The content of a THREAD request, which asks for one thread, or which threads of the room the account follows.
+#[derive(serde::Deserialize)]
+struct ThreadFields {
+    followed: Option<bool>,
+    index: Option<Index>,
+    after: Option<Index>,
+}
+
 /// Waits like HISTORY.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
@@ -22,10 +30,15 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     if !engine.feeds.is_replaying(session, room_id) || room_id.contains('+') {
         engine.must_be_in(core, request)?;
     }
-    if msg.content.parse().is_ok_and(|FollowedThreads { followed }| followed) {
-        return followed_threads::request(engine, core, request);
-    }
-    let asked: ThreadRequest = parse(msg)?;
+    let asked = match parse(msg)? {
+        ThreadFields { followed: Some(true), .. } => {
+            return followed_threads::request(engine, core, request);
+        }
+        ThreadFields { index: Some(index), after, .. } => ThreadRequest { index, after },
+        ThreadFields { index: None, .. } => {
+            return Err(invalid(msg, "content of THREAD: missing field `index`").into());
+        }
+    };
     engine.must_be_current(session, msg)?;
     let found = read_thread(&engine.storage, room_id, asked)
         .map_err(|_| engine.wait_as_current(request))?;

@@ -10,6 +10,7 @@ use crate::domain::content::mail::{Email, MailAnswer, MailRequest, MailStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Content, Kind, Message, RequestError, Token};
+use crate::server::chat_state;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
@@ -195,7 +196,7 @@ fn shown(engine: &LogEngine, core: &Core, session: &str) -> MailAnswer {
 }
 
 /// An older member, which the client's server did not know of, would stop at the entry.
-fn append(engine: &LogEngine, _: &mut Cow<Message>) -> bool {
+fn append(engine: &LogEngine, _: &mut Cow<Message>, _: &mut chat_state::Change) -> bool {
     engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Kind, Message, RequestError};
-use crate::server::chat_state::Effect;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::push::{PushEntry, PushKey, Pushes};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::{Change, Effect};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_account};
@@ -117,7 +117,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         && done.entry.term.as_ref() == engine.log.term();
     if has_appended
         && done.applied == Effect::Noted
-        && matches!(done.entry.content.parse(), Ok(PushEntry::Test))
+        && matches!(done.entry.change(), Change::Push(PushEntry::Test))
     {
         let own = engine.storage.pushes.of(&done.entry.sender_id);
         let own = own.filter(|it| Pushes::is_in_force(&engine.storage.people, it));
@@ -126,7 +126,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
-    let asks_key = matches!(answer.entry.content.parse(), Ok(PushEntry::Key(_)));
+    let asks_key = matches!(answer.entry.change(), Change::Push(PushEntry::Key(_)));
     match public_key(&engine.storage, core, &answer.entry)
         .filter(|_| asks_key && answer.is_connected(core))
     {

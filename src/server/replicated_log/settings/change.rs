@@ -11,6 +11,7 @@ use crate::domain::content::settings::{
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
 use crate::input::{keyword, trim};
+use crate::server::chat_state;
 use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
@@ -243,7 +244,7 @@ fn outcome_of(
 }
 
 /// An older member, which the operator's server did not know of, would stop at the entry.
-fn append(engine: &LogEngine, _: &mut Cow<Message>) -> bool {
+fn append(engine: &LogEngine, _: &mut Cow<Message>, _: &mut chat_state::Change) -> bool {
     engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::{Answer, Handler, LogEngine, PLAIN};
 use crate::domain::content::sites::Waiting;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Cause, Entry, Kind, Message, Refusal, RequestError};
-use crate::server::chat_state::Effect;
+use crate::domain::{Cause, Kind, Message, Refusal, RequestError};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Notice, Stamp};
+use crate::server::chat_state::{Decoded, Effect};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::handler_of;
 use crate::server::replicated_log::pipeline::Committed;
@@ -120,17 +120,13 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
 fn finish(
     engine: &mut LogEngine,
     done: &mut Committed,
-    (number, entry): (Stamp, &Entry),
+    (number, entry): (Stamp, &Decoded),
     applied: Effect,
 ) {
     for Answer { conn, entry: own, .. } in
         engine.services.sites.awaited.remove(&number).unwrap_or_default()
     {
-        done.answer_too(Answer {
-            conn,
-            entry: Message { seq: entry.seq, ..Message::clone(&own) }.into(),
-            applied,
-        });
+        done.answer_too(Answer { conn, entry: own.at(entry.seq, own.timestamp), applied });
     }
     // The leader drops the repeat of a message that is stored by now.
     let stored =

@@ -15,11 +15,11 @@ use super::{LogEngine, orders, pasts};
 use crate::domain::content::sites::{LinkState, LinkStatus};
 use crate::domain::{Index, Message, Term};
 use crate::network::ConnId;
-use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::retention::Retention;
 use crate::server::chat_state::sites::directory::{Class, Directory};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Untold};
+use crate::server::chat_state::{Decoded, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::keepers;
 use crate::server::replicated_log::upkeep::is_due;
@@ -222,7 +222,8 @@ impl Leader {
     fn upgrade(&mut self, cx: &mut Context) {
         let turn = Change::Turn(Turn::Epoch(cx.step.wall_ms));
         if self.protocol == Protocol::Old {
-            cx.engine.appender().upgrade_for(&turn.into_entry(), cx.step);
+            let entry = Decoded::from(turn.into_entry());
+            cx.engine.appender().upgrade_for(&entry, entry.change(), cx.step);
         } else if cx.directory().first() == cx.own() {
             cx.directory().others().for_each(|site| self.mesh.need(site, cx));
             if cx.directory().others().all(|it| self.mesh.protocols.get(it) > Some(&Protocol::Old))

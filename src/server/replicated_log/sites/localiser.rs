@@ -8,6 +8,7 @@ use super::inbox::Arrival;
 use super::leader::Context;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::Decoded;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::branches::{Identity, Stray};
 use crate::server::chat_state::sites::directory::{Class, Record, Value};
@@ -145,8 +146,11 @@ impl Localiser<'_, '_> {
     ) -> Option<bool> {
         let storage =
             (self.is_settled || entry.kind() != Kind::Delete).then_some(self.cx.storage())?;
-        let (index, has_rules_0_5) =
-            (storage.stamps().index_named_by(entry, *target).ok()?, storage.sites.has_rules(V0_5));
+        let decoded = Decoded::from(entry.clone());
+        let (index, has_rules_0_5) = (
+            storage.stamps().index_named_by(&decoded, *target).ok()?,
+            storage.sites.has_rules(V0_5),
+        );
         let index = self.target(&entry.room_id, index, about.as_ref(), 0)?;
         if self.files(&entry.sender_id, files, true).is_none() {
             if self.cx.step.now
@@ -156,7 +160,7 @@ impl Localiser<'_, '_> {
             }
             files.clear();
         }
-        *entry = with_references(entry.clone(), index, files);
+        *entry = with_references(&decoded, index, files);
         Some(true)
     }
 

@@ -19,11 +19,12 @@ use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
 use crate::domain::{Address, Cause, Index, Kind, Message};
+use crate::server::chat_state;
+use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::directory::{Class, Record, Subject};
 use crate::server::chat_state::sites::standing::{Site, Turn};
 use crate::server::chat_state::sites::survey::Survey;
 use crate::server::chat_state::sites::views::Router;
-use crate::server::chat_state::sites::{Change, SiteEntry};
 use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect};
@@ -212,14 +213,16 @@ pub(super) fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, s
     let key = (*conn, entry.message_id.clone());
     let waits =
         engine.services.sites.removals.remove(&key).is_some() && answer.applied.refusal().is_none();
-    let subjects = match entry.content.parse() {
-        Ok(SiteEntry { change: Change::Turn(Turn::Move(site, _)) }) if waits => {
-            engine.services.sites.removals.insert(key, Some((site, answer.clone())));
+    let change =
+        if let chat_state::Change::Site(site) = entry.change() { Some(&site.change) } else { None };
+    let subjects = match change {
+        Some(Change::Turn(Turn::Move(site, _))) if waits => {
+            engine.services.sites.removals.insert(key, Some((site.clone(), answer.clone())));
             return;
         }
-        Ok(SiteEntry { change: Change::Turn(Turn::Admit { name, .. }) }) => {
+        Some(Change::Turn(Turn::Admit { name, .. })) => {
             vec![
-                Class::Site.of(&name),
+                Class::Site.of(name),
                 Class::Site.of(&engine.storage.sites.directory().own),
                 Class::Team.of(""),
             ]

@@ -41,7 +41,7 @@ impl Requests {
             storage.sites.outbox().queues[subject].iter().take_while(|(_, (entry, _))| {
                 !self.released.contains_key(subject)
                     && Router(storage).verdict(subject, entry).is_some()
-                    && storage.stamps().stamp_named_by(entry).is_ok()
+                    && storage.stamps().stamp_named_by(entry, entry.change()).is_ok()
             });
         for number in decided.map(|(number, _)| *number).collect::<Vec<_>>() {
             self.released.extend(

@@ -25,10 +25,10 @@ use super::clocks::Clocks;
 use super::erasure::{period_ms, period_of};
 use super::{Appender, LogEngine};
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Entry, Index, Kind, Message};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
-use crate::server::chat_state::{ReplicatedStorage, dropped_by};
+use crate::server::chat_state::{Decoded, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::{Rules, keepers};
 use crate::server::settings::{NodeConfig, Retain};
@@ -38,8 +38,8 @@ use crate::server::step::Step;
 const COUNTED_ROOMS: usize = 64;
 
 /// Before `entry` drops messages: ends the replays that would lose them.
-pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Entry, step: &Step) {
-    if let Some((room_id, forget)) = dropped_by(entry) {
+pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Decoded, step: &Step) {
+    if let Some((room_id, forget)) = entry.change().dropped(&entry.room_id) {
         engine.end_replays_that_lose(core, room_id, forget.up_to, step);
     }
 }

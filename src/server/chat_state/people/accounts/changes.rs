@@ -56,8 +56,7 @@ impl PeopleEditor<'_> {
     }
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
-    pub(crate) fn manage(&mut self, entry: &Message) -> Effect {
-        let Ok(asked) = entry.content.parse::<AccountEntry>() else { return Effect::Nothing };
+    pub(crate) fn manage(&mut self, entry: &Message, asked: AccountEntry) -> Effect {
         let session = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
         if let Some(Err(denial)) = session.map(|it| self.people.check_request(it, &asked.change)) {
             return Effect::Refused(denial);

@@ -13,7 +13,7 @@ use super::Login;
 use crate::backoff::Backoff;
 use crate::domain::content::Registration;
 use crate::domain::content::login::FactorSecret;
-use crate::domain::{Index, Message, TokenId};
+use crate::domain::{Index, TokenId};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, PeopleEditor};
 
@@ -61,15 +61,6 @@ pub(crate) struct WithFactor {
     pub(crate) factor: Option<FactorProof>,
 }
 
-/// The proof in a CLIENT_JOIN `entry`.
-pub(crate) fn proof_in(entry: &Message) -> Option<FactorProof> {
-    #[derive(Deserialize)]
-    struct Field {
-        factor: Option<FactorProof>,
-    }
-    entry.content.parse::<Field>().ok()?.factor
-}
-
 impl Factor {
     /// One whose code of `step` is used.
     pub(crate) fn new(secret: FactorSecret, recovery: BTreeSet<TokenId>, step: u64) -> Self {
@@ -98,20 +89,20 @@ impl Factor {
 }
 
 impl PeopleEditor<'_> {
-    /// The login of `registration`, the content of `entry`. One with a password or an invitation needs the second factor, and may replace it.
+    /// The login of `user` with `registration`. One with a password or an invitation needs the second factor, and may replace it.
     pub(crate) fn login_with_factor(
         &mut self,
-        entry: &Message,
-        registration: Registration,
+        user: &str,
+        (registration, factor): (Registration, Option<FactorProof>),
         seq: Index,
     ) -> Result<Option<Login>, Denial> {
         let Registration { authenticated, checked, token, .. } = registration;
-        let (user, now_ms) = (&entry.sender_id, self.now.ms);
+        let now_ms = self.now.ms;
         let has_password = authenticated && (token.is_none() || registration.verifier.is_some());
         if !has_password || !self.now.has_rules(V0_4) {
             return self.login_of(user, registration, seq);
         }
-        let FactorProof { code, replaces, new } = proof_in(entry).unwrap_or_default();
+        let FactorProof { code, replaces, new } = factor.unwrap_or_default();
         if let Some(account) = self.people.accounts.get_mut(user) {
             let will_have = if replaces { new.is_some() } else { account.factor.is_some() };
             let is_current = match token {

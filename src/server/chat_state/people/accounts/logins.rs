@@ -55,7 +55,7 @@ pub(crate) enum Source {
 }
 
 /// A sign-on that a server has verified.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SignedOn {
     pub(crate) identity: Identity,
     pub(crate) token: TokenId,
@@ -66,7 +66,7 @@ pub(crate) struct SignedOn {
 }
 
 /// A LOGIN entry.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum LoginEntry {
     SignedOn(SignedOn),
@@ -235,21 +235,26 @@ impl People {
 
 impl PeopleEditor<'_> {
     /// Applies a LOGIN of `session`, or of a server or an operator. The effect is `Noted` if it has only added a token.
-    pub(crate) fn change_login(&mut self, entry: &Message, session: Option<&str>) -> Effect {
+    pub(crate) fn change_login(
+        &mut self,
+        entry: &Message,
+        change: LoginEntry,
+        session: Option<&str>,
+    ) -> Effect {
         let is_admin = session.is_none_or(|it| self.people.account_of(it).1 == Some(Role::Admin));
         let seq = self.now.index;
-        let changed = match (entry.content.parse(), session) {
+        let changed = match (change, session) {
             _ if !self.now.has_rules(V0_4) => Ok(Effect::Nothing),
-            (Err(_) | Ok(LoginEntry::Outdated), _) => Ok(Effect::Nothing),
-            (Ok(LoginEntry::SignedOn(signed)), None) => self.sign_on(signed),
-            (Ok(LoginEntry::Token { token, device }), Some(session)) => {
+            (LoginEntry::Outdated, _) => Ok(Effect::Nothing),
+            (LoginEntry::SignedOn(signed), None) => self.sign_on(signed),
+            (LoginEntry::Token { token, device }, Some(session)) => {
                 let added = self.people.add_own_token(session, token, device);
                 added.inspect(|_| self.audit_way_in(Audited::OwnTokenMade, &entry.sender_id))
             }
-            (Ok(LoginEntry::Exchange { name, old, new }), None) if self.now.has_rules(V0_6) => {
+            (LoginEntry::Exchange { name, old, new }, None) if self.now.has_rules(V0_6) => {
                 self.people.account_mut(&name).and_then(|account| account.exchange(old, new))
             }
-            (Ok(LoginEntry::Require { name, required }), _) if is_admin => {
+            (LoginEntry::Require { name, required }, _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
                     account.require_factor(required, seq);
                     let act = if required {
@@ -261,7 +266,7 @@ impl PeopleEditor<'_> {
                     Effect::Managed
                 })
             }
-            (Ok(LoginEntry::Reset { name }), _) if is_admin => {
+            (LoginEntry::Reset { name }, _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
                     self.trail.note(Record::new("reset the second factor of {user}", &name, ""));
                     // The lost phone may be logged in.
