@@ -43,7 +43,7 @@ class CatchingUp(Case):
         first, second, *_ = [post(bob, "plans", text) for text in texts]
         told = ["@ann from afar", "@ann in a thread", "a reply"]
         expect_list(page, *told, *texts[:19])
-        page.click("#side-more")
+        page.click("#side .part-rest button")
         expect_list(page, *told, *texts)
         bob.ask("EDIT", room_id="plans", content={"index": first, "text": "changed"})
         expect_list(page, *told, "changed", *texts[1:])

@@ -1,16 +1,29 @@
 // The list of all unread messages, room by room, and the ways to be done with them. Looking at the list marks nothing as read.
 
+import { mark } from "../messages/marking.js";
 import { nameOf } from "../model/people.js";
 import { ask, changed, chat } from "../model/state.js";
 import { follow, open } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
-import { button } from "../widgets/dialog.js";
+import { counted, isolated } from "../text/text.js";
+import { button, confirmed } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { answerable } from "./answerable.js";
 import { entry } from "./entry.js";
 import { firstPages, remembering, revisions } from "./loading.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../messages/quoted.js").Chat} Chat @typedef {import("./inbox.js").Item} Item */
+/** @typedef {import("./side_panel.js").Row} Row */
+
+/**
+ * What the list has of one room.
+ * @typedef {object} Part
+ * @property {Room} room
+ * @property {string} state of the room when the list began to load
+ * @property {Item[]} items
+ * @property {Chat[]} listed
+ * @property {Chat[]} rest the loaded messages that the list leaves out. If there are any, there may be more.
+ */
 
 // How many messages of each room a page has.
 const PAGE = 20;
@@ -42,70 +55,133 @@ async function unreadIn(room, most) {
   return found;
 }
 
-/** Marks `rooms` as read, with their threads. @param {Room[]} rooms */
-async function markRead(rooms) {
-  try {
-    const items = await unreadItems(rooms);
-    await Promise.all(rooms.flatMap((room) => {
-      const own = items.filter((item) => item.room_id === room.id).reverse();
-      // A mention can come from a room that the page has not joined.
-      chat.reading?.listen(room);
-      room.markAllRead(own.at(-1)?.ms ?? 0);
-      chat.reading?.keepMarker(room);
-      chat.reading?.tell();
-      const lastReplies = new Map(own.filter((item) => item.thread).map((item) => [item.thread, item.index]));
-      return [...lastReplies].map(([index, last]) => ask("READ_THREAD", { index, up_to: last }, room.id));
-    }));
-  } catch (/** @type {any} */ error) {
-    warn(`Not all was marked as read: ${error.reason}.`);
-  }
+/** @param {Room} room @param {Item[]} items newest first */
+function markThreads(room, items) {
+  const lastReplies = new Map(items.filter((item) => item.thread).reverse().map((item) => [item.thread, item.index]));
+  return Promise.all([...lastReplies].map(([index, last]) => ask("READ_THREAD", { index, up_to: last }, room.id)));
+}
+
+/** Marks all of `room` as read, with its threads. @param {Room} room @param {Item[]} items newest first */
+function markWhole(room, items) {
+  // A mention can come from a room that the page has not joined.
+  chat.reading?.listen(room);
+  room.markAllRead(items[0]?.ms ?? 0);
+  chat.reading?.keepMarker(room);
+  chat.reading?.tell();
+  return markThreads(room, items);
+}
+
+/** Leaves unread what the list has left out, and what has arrived since it was loaded. @param {Part} part */
+function markListed({ room, state, items, listed, rest }) {
+  if (rest.length === 0 && state === JSON.stringify(stateOf(room))) return markWhole(room, items);
+  chat.reading?.listen(room);
+  const seen = items.filter(({ message }) => !rest.some(({ seq }) => seq === message?.seq));
+  const next = rest.find((said) => room.shows(said));
+  const last = Math.max(0, ...listed.filter((said) => room.shows(said)).map((said) => said.timestamp), ...seen.filter((item) => !item.thread).map((item) => item.ms));
+  // The marker is a time, which several messages can share. In a room that was marked as unread, the marker is further on already.
+  const marking = next && room.listing?.marked ? mark(room.id, "unread", next.seq) : chat.reading?.readUpTo(room, Math.min(last, (next?.timestamp ?? Infinity) - 1));
+  return Promise.all([marking, markThreads(room, seen)]);
+}
+
+/** @param {Promise<unknown>} marking */
+async function showOutcome(marking) {
   changed();
+  await marking.catch(({ reason }) => warn(`Not all was marked as read: ${reason}.`));
+  changed();
+}
+
+/** Muted rooms count, too. Other messages that the list leaves out count only if the user agrees. @param {Part[]} parts */
+async function markAll(parts) {
+  const rooms = () => [...chat.rooms.values()].filter((room) => room.unread > 0 || isInInbox(room));
+  if (parts.every(({ rest }) => rest.length === 0)) {
+    await Promise.all([...parts.map(markListed), ...rooms().filter((room) => !room.hasNews).map((room) => markWhole(room, []))]);
+  } else if (await confirmed("Some unread messages are not in this list. Mark them as read, too?", "Mark all read")) {
+    const items = await unreadItems(rooms());
+    await Promise.all(rooms().map((room) => markWhole(room, items.filter((item) => item.room_id === room.id))));
+  }
 }
 
 /** @param {Room} room @param {Chat} said @returns {number} the root of a reply that stands only in its thread; otherwise 0 */
 const rootOf = (room, said) => (room.shows(said) ? 0 : room.detailsOf(said.seq).thread);
 
-/** @param {Room} room @param {Chat[]} messages @returns {import("./side_panel.js").Row[]} */
-function rowsOf(room, messages) {
-  const { id, title } = room;
-  const heading = () => element("li", { className: "part-head" }, element("h2", {}, button(title, () => open(id), "jump")), button("Mark as read", () => markRead([room]), "quiet"));
-  /** @param {Chat} said */
-  const build = (said) => (room.shows(said) ? answerable(said, { label: "Show" }) : answerable(said, { label: "In a thread" }, rootOf(room, said)));
-  return [{ shows: [id, title], build: heading }, ...messages.map((said) => ({ shows: [said.seq, said.content], build: () => build(said) }))];
+/** @param {Part} part @param {() => void} markPart @returns {Row} */
+function headingOf({ room: { id, title }, rest }, markPart) {
+  const verb = rest.length > 0 ? "Mark these as read" : "Mark as read";
+  const build = () => element("li", { className: "part-head" }, element("h2", {}, button(title, () => open(id), "jump")), button(verb, markPart, "quiet"));
+  return { shows: [id, title, verb], build };
 }
 
-/** @param {Room} room @param {Item[]} items @returns {import("./side_panel.js").Row[]} */
-function invitationsTo({ id }, items) {
-  const invitation = items.find((item) => item.room_id === id && item.reason === "invitation");
+/** @param {Part} part @returns {Row[]} */
+function messagesOf({ room, listed }) {
+  /** @param {Chat} said */
+  const build = (said) => (room.shows(said) ? answerable(said, { label: "Show" }) : answerable(said, { label: "In a thread" }, rootOf(room, said)));
+  return listed.map((said) => ({ shows: [said.seq, said.content], build: () => build(said) }));
+}
+
+/** @param {Part} part @returns {Row[]} */
+function invitationOf({ room: { id }, items, listed }) {
+  const invitation = listed.length === 0 && items.find((item) => item.reason === "invitation");
   const label = invitation && `${nameOf(invitation.by)} invited you`;
   return label ? [{ shows: [id, label], build: () => entry({ label, open: () => open(id) }, "") }] : [];
+}
+
+/** The sign that a room goes on. @param {Part} part @param {() => void} showMore @returns {Row[]} */
+function restOf({ room: { id, title }, items, rest }, showMore) {
+  const mentions = items.filter(({ reason, message }) => reason === "mention" && rest.some(({ seq }) => seq === message?.seq)).length;
+  const label = `Show more of ${isolated(title)}${mentions > 0 ? `, with ${counted(mentions, "mention")} of you` : ""}`;
+  return rest.length > 0 ? [{ shows: [id, label], build: () => element("li", { className: "part-rest" }, button(label, showMore, "jump")) }] : [];
+}
+
+/** @param {Room} room @param {Chat[]} said @param {Item[]} items @returns {Chat[]} The replies of a thread stand together, after its root. */
+function inOrder(room, said, items) {
+  const rank = (/** @type {Chat} */ one) => rootOf(room, one) || one.seq;
+  const all = new Map([...said, ...items.flatMap((item) => item.message ?? [])].map((one) => [one.seq, one]));
+  return [...all.values()].sort((a, b) => rank(a) - rank(b) || a.seq - b.seq);
 }
 
 /** @returns {import("./side_panel.js").List} */
 export function unreadList() {
   const remembered = remembering();
+  /** How many messages the user wants to see, by room. @type {Map<string, number>} */
+  const wanted = new Map();
+  const mostOf = (/** @type {Room} */ room) => wanted.get(room.id) ?? PAGE;
+  /** @type {Part[]} */
+  let parts = [];
+
+  /** @param {Room} room @param {Promise<Item[]>} allItems @returns {Promise<Part>} */
+  async function partOf(room, allItems) {
+    const [state, most] = [JSON.stringify(stateOf(room)), mostOf(room)];
+    // A room that refuses keeps its heading, which leads to the reason.
+    const [said, all] = await Promise.all([remembered(room.id, [most, state], () => unreadIn(room, most)).catch(() => undefined), allItems]);
+    const items = all.filter((item) => item.room_id === room.id);
+    const messages = inOrder(room, /** @type {Chat[] | undefined} */ (said) ?? [], items);
+    return { room, state: said ? state : "", items, listed: messages.slice(0, most), rest: messages.slice(most) };
+  }
+
+  /** @param {Part} part */
+  function rowsOf(part) {
+    const { room } = part;
+    // A row outlives the part for which it was built.
+    const markPart = () => showOutcome(Promise.all(parts.filter((current) => current.room.id === room.id).map(markListed)));
+    const showMore = () => {
+      wanted.set(room.id, mostOf(room) + PAGE);
+      changed();
+    };
+    return [headingOf(part, markPart), ...messagesOf(part), ...invitationOf(part), ...restOf(part, showMore)];
+  }
+
   return {
     name: "inbox",
     title: "Inbox",
     empty: "You have read everything.",
-    action: ["Mark all read", () => markRead([...chat.rooms.values()].filter((room) => room.unread > 0 || isInInbox(room)))],
-    state: () => unreadRooms().map(stateOf),
-    async load(pages) {
+    action: ["Mark all read", () => showOutcome(markAll(parts))],
+    state: () => [unreadRooms().map(stateOf), ...wanted],
+    async load() {
       chat.reading?.tell();
-      const [rooms, most] = [unreadRooms(), pages * PAGE];
-      /** @type {Item[]} */
-      const items = await remembered("", rooms.filter(isInInbox).map(stateOf), () => unreadItems(rooms));
-      const parts = await Promise.all(rooms.map(async (room) => {
-        // A room that refuses keeps its heading, which leads to the reason.
-        /** @type {Chat[]} */
-        const said = await remembered(room.id, [most, stateOf(room)], () => unreadIn(room, most)).catch(() => []);
-        const told = items.flatMap((item) => (item.room_id === room.id && item.message) || []);
-        // The replies of a thread stand together, after its root.
-        const rank = (/** @type {Chat} */ one) => rootOf(room, one) || one.seq;
-        return [...new Map([...said, ...told].map((one) => [one.seq, one])).values()].sort((a, b) => rank(a) - rank(b) || a.seq - b.seq);
-      }));
-      const rows = rooms.flatMap((room, at) => [...rowsOf(room, parts[at].slice(0, most)), ...(parts[at].length > 0 ? [] : invitationsTo(room, items))]);
-      return { rows, hasMore: parts.some((part) => part.length > most) };
+      const rooms = unreadRooms();
+      const items = /** @type {Promise<Item[]>} */ (remembered("", rooms.filter(isInInbox).map(stateOf), () => unreadItems(rooms)));
+      parts = await Promise.all(rooms.map((room) => partOf(room, items)));
+      return { rows: parts.flatMap(rowsOf) };
     },
   };
 }

@@ -75,6 +75,8 @@ export class Cards {
   links = [];
   /** @type {import("./linked.js").Quotation | undefined} */
   quotation;
+  /** Whether a chain was missing in the last `state`. */
+  isLoading = false;
 
   /** @param {string} text @param {string} id of its room @param {number} [seq] of a stored message */
   read(text, id, seq) {
@@ -87,7 +89,9 @@ export class Cards {
   /** The values whose change makes the cards look different. @returns {unknown[]} */
   get state() {
     this.#quoted = this.quotation && (chainOf(this.quotation) ?? this.#quoted);
-    return [this.links, ...[this.#quoted, ...this.links.map(chainOf)].flatMap(stateOf)];
+    const chains = [...(this.quotation ? [this.#quoted] : []), ...this.links.map(chainOf)];
+    this.isLoading = chains.includes(undefined);
+    return [this.links, ...chains.flatMap(stateOf)];
   }
 
   /** @param {HTMLElement} body has the words of the text */

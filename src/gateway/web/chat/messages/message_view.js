@@ -75,6 +75,11 @@ export class MessageView {
     if (this.#differs("foot", state, text, details, unread, home.saved.has(seq), details && people.version, details && home.emoji)) this.#showFoot(state, details ?? {}, unread);
   }
 
+  /** Whether a card is still missing, and will make the message higher. */
+  get isLoading() {
+    return this.#cards.isLoading;
+  }
+
   /** Draws the words, if they or what they name have changed. */
   showBody() {
     const { text, at, seq } = this.message;

@@ -51,7 +51,9 @@ class Thread extends Room {
     } while (after);
     this.addHistory(chats);
     const unread = this.room.threads.get(this.root);
-    if (unread) this.newFrom = this.messages.filter(({ seq, isMine }) => seq !== this.root && !isMine).slice(-unread)[0];
+    if (!unread) return;
+    this.unread = unread;
+    this.newFrom = this.messages.filter(({ seq, isMine }) => seq !== this.root && !isMine).slice(-unread)[0];
   }
 }
 
@@ -78,7 +80,7 @@ export class ThreadPanel {
 
   /** Whether the user sees the newest replies to `root`. @param {number} root */
   isLooking(root) {
-    return this.thread !== null && this.thread.root === root && this.thread.isOpened && hasAttention() && !isCovered($("thread")) && this.timeline.isAtEnd;
+    return this.thread !== null && this.thread.root === root && this.thread.isOpened && hasAttention() && !isCovered($("thread")) && this.timeline.hasShownAll;
   }
 
   /** @param {Room} room @param {number} root @param {number} [target] the reply to show */

@@ -104,6 +104,12 @@ export class Timeline {
     return this.#follows && this.#isLow;
   }
 
+  // Whether the user has had all messages on the screen. A card that is still loading may yet push unread ones off it.
+  get hasShownAll() {
+    const isLoading = (node) => this.#views.get(node)?.isLoading && this.#views.get(node).message.seq >= this.room.newFrom?.seq;
+    return this.isAtEnd && !(this.room?.unread > 0 && [...this.#elements.values()].some(isLoading));
+  }
+
   #look() {
     this.#isLow = this.scroller.scrollTop > -END_PX;
   }
@@ -186,19 +192,21 @@ export class Timeline {
       if (isAtEnd) this.#from = Math.max(this.#from, Math.min(this.#to - DRAWN_MAX, unseen < 0 ? Infinity : unseen));
     }
     if (unseen >= 0 && this.#to > this.#from + DRAWN_MAX) [this.#to, this.#follows] = [this.#from + DRAWN_MAX, false];
+    // Before the messages are updated, because they may grow.
+    const anchors = isAtEnd ? [] : this.#anchors();
     const nodes = this.#nodes(hasOnlyMoved);
-    const anchor = isAtEnd ? null : this.#anchor(new Set(nodes));
     place(this.list, nodes);
+    const anchor = anchors.find(({ node }) => node.isConnected);
     this.#showTools(nodes);
     // The text that the user reads must not move.
     if (anchor) scroller.scrollTop += anchor.node.getBoundingClientRect().top - anchor.top;
     if (unseen >= 0) this.#stopAtNewLine();
   }
 
-  // If messages have arrived that the user has not seen: where the first unread one is, unless the user has already scrolled past it. Otherwise -1.
+  // If the user has not seen all messages: where the first unread one is, unless the user has already scrolled past it. Otherwise -1.
   #firstUnseen() {
     const { messages, newFrom, unread } = this.room;
-    const at = unread > 0 && this.#to < messages.length ? messages.lastIndexOf(newFrom) : -1;
+    const at = unread > 0 ? messages.lastIndexOf(newFrom) : -1;
     return at >= this.#to || (at >= this.#from && this.#heightAbove(this.#elements.get("new")) <= 0) ? at : -1;
   }
 
@@ -221,18 +229,17 @@ export class Timeline {
     for (const time of this.list.querySelectorAll("time")) Object.assign(time, labelsOf(Date.parse(time.dateTime)));
   }
 
-  // The first visible element that will stay.
-  #anchor(staying) {
+  // The first elements that begin on the screen, or else the last element, with their places.
+  #anchors() {
     const { top } = this.scroller.getBoundingClientRect();
     const nodes = [...this.list.children];
-    let [first, end] = [0, nodes.length];
+    let [first, end] = [0, nodes.length - 1];
     while (first < end) {
       const middle = (first + end) >> 1;
-      if (nodes[middle].getBoundingClientRect().bottom > top) end = middle;
+      if (nodes[middle].getBoundingClientRect().top >= top) end = middle;
       else first = middle + 1;
     }
-    const node = nodes.slice(first).find((one) => staying.has(one));
-    return node ? { node, top: node.getBoundingClientRect().top } : null;
+    return nodes.slice(first, first + CHUNK).map((node) => ({ node, top: node.getBoundingClientRect().top }));
   }
 
   #nodes(hasOnlyMoved) {

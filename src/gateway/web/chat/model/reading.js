@@ -79,6 +79,12 @@ export class Reading {
     if (!this.#isPausing) this.#tellAndPause();
   }
 
+  // Marks only a part of `room` as read. The servers count what is left.
+  async readUpTo(room, until) {
+    await ask("READ", { until }, room.id);
+    this.told(room);
+  }
+
   #tellAndPause() {
     this.#isPausing = this.#untold.size > 0;
     if (this.#isPausing) setTimeout(() => this.#tellAndPause(), TELL_MS);

@@ -69,7 +69,7 @@ export function titleOf(id) {
 }
 
 /** Whether the user sees the newest messages of `room`. @param {Room} room */
-export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !isCovered($("talk"));
+export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.hasShownAll && !isCovered($("talk"));
 
 /** Slides a drawer over the messages. @param {"rooms" | "members"} name */
 export function openDrawer(name) {

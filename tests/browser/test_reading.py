@@ -1,0 +1,103 @@
+"""The page marks as read only what it has shown."""
+
+from tests.browser.test_catching_up import expect_list, post
+from tests.browser.test_parts import agree
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.servers import Client
+
+REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
+# Holds back the page's requests that contain `arguments[0]`, until `release()`.
+HOLD = """
+    const [{send}, held, word] = [WebSocket.prototype, [], arguments[0]];
+    WebSocket.prototype.send = function (data) { data.includes(word) ? held.push(() => send.call(this, data)) : send.call(this, data) };
+    Object.assign(window, { held, release() { WebSocket.prototype.send = send; held.forEach((go) => go()) } })"""
+SHOWS_NEW_LINE = """
+    const [line, frame] = [' .new', ''].map((part) => document.querySelector(arguments[0] + part).getBoundingClientRect());
+    return line.bottom > frame.top && line.top < frame.bottom"""
+# In one step, so that the list cannot be loaded again in between.
+MARK_ON_ARRIVAL = """
+    new MutationObserver((_, observer) => {
+        observer.disconnect();
+        document.querySelector('#side .part-head .quiet').click();
+    }).observe(document.querySelector("#rooms a[href='#plans']"), { attributeFilter: ['aria-label'] })"""
+
+
+class TwoRooms(Case):
+    """Ann's page shows the lobby. She and Bob are also in #plans."""
+
+    def setUp(self):
+        self.servers = self.cluster(["127.0.0.1"])
+        for name in ("ann", "bob"):
+            self.servers.add_user(name, PASSWORD)
+        self.ann, self.bob = (self.enterContext(Client(self.servers.servers[0], name, PASSWORD, ("lobby", "plans"))) for name in ("ann", "bob"))
+        for room in ("lobby", "plans"):
+            self.ann.ask("FOLLOW", room_id=room)
+
+    def log_in(self, **options):
+        self.page = self.browser(self.servers.url() + "#lobby", **options)
+        self.page.log_in("ann", PASSWORD)
+        self.page.wait_for("#send-later")
+        return self.page
+
+    def draft(self, field="#field"):
+        return self.page.js("return document.querySelector(arguments[0]).value", field)
+
+
+class Reading(TwoRooms):
+    def expect_counts(self, unread, mentions):
+        def counts():
+            [room] = self.ann.ask("ROOMS", room_id="plans")["content"]["rooms"]
+            return room.get("unread", 0), room.get("mentions", 0)
+
+        self.page.until(f"the servers count {unread} messages and {mentions} mentions", lambda: counts() == (unread, mentions))
+
+    def test_the_inbox_marks_only_what_it_lists(self):
+        texts = [*(f"parcel {number}" for number in range(42)), "@ann call today"]
+        indexes = [post(self.bob, "plans", text) for text in texts]
+        page = self.log_in()
+        page.click("#show-inbox")
+        expect_list(page, *texts[:20])
+        page.wait_for("#side .part-rest", "with 1 mention of you")
+        page.screenshot("long-inbox")
+        page.click("#side .part-head .quiet")
+        self.expect_counts(23, 1)
+        expect_list(page, *texts[20:40])
+        page.click("#side-action")
+        page.wait_for(".question", "not in this list")
+        agree(page)
+        self.expect_counts(0, 0)
+        expect_list(page)
+
+        self.ann.ask("MARK", room_id="plans", content={"mark": "unread", "index": indexes[21]})
+        expect_list(page, *texts[21:41])
+        page.click("#side .part-head .quiet")
+        expect_list(page, *texts[41:])
+
+    def test_what_arrives_just_before_the_click_stays_unread(self):
+        post(self.bob, "plans", "listed")
+        page = self.log_in()
+        page.click("#show-inbox")
+        expect_list(page, "listed")
+        page.js(MARK_ON_ARRIVAL)
+        post(self.bob, "plans", "not yet listed")
+        expect_list(page, "not yet listed")
+        self.expect_counts(1, 0)
+
+    def test_cards_that_load_late_leave_the_first_unread_message_on_the_screen(self):
+        report = post(self.bob, "lobby", REPORT)
+        reference = self.bob.ask("QUOTATION", room_id="lobby", content={"message": report})["content"]["reference"]
+        root = post(self.ann, "lobby", "a question")
+        for room, tags in (("plans", ""), ("lobby", f"+draft/reply={root};")):
+            for _ in range(4):
+                post(self.bob, room, f"\x01TAGS {tags}+roundtable/quote={reference}\x01see")
+        page = self.log_in()
+        for opener, scroller, sign in (("#messages .replies", "#thread-scroller", "4 new replies"), ("#rooms a[href='#plans']", "#scroller", "4 unread")):
+            page.js(HOLD, '"QUOTATION"')
+            page.click(opener)
+            page.until("the cards are missing", lambda scroller=scroller: len(page.texts(f"{scroller} .linked.loading")) == 4)
+            page.js("release()")
+            page.until("the cards are drawn", lambda scroller=scroller: len(page.texts(f"{scroller} .linked .source")) == 4)
+            self.assertTrue(page.js(SHOWS_NEW_LINE, scroller))
+            self.assertIn(sign, page.label("lobby") + page.label("plans"))
+        page.click("#to-end")
+        self.expect_counts(0, 0)
