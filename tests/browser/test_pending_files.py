@@ -15,7 +15,9 @@ HOLD = """
         XMLHttpRequest.prototype.send = isCut ? function (blob) { send.call(this, blob.slice(1)) } : send;
         held.splice(0).forEach((go) => go()) }"""
 KEPT = """
-    return new Promise((resolve) => { indexedDB.open('roundtable.files').onsuccess = ({target}) => {
+    const request = indexedDB.open('roundtable.files');
+    request.onupgradeneeded = () => request.result.createObjectStore('files');
+    return new Promise((resolve) => { request.onsuccess = ({target}) => {
         target.result.transaction('files').objectStore('files').count().onsuccess = ({target}) => resolve(target.result) } })"""
 
 

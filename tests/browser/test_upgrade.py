@@ -34,6 +34,7 @@ class Upgrade(Case):
 
         serve(release)
         page.type("#field", "half a thought")
+        page.js("IDBObjectStore.prototype.put = () => { throw new Error('no space') }")
         page.attach(__file__)
         page.until("a reload is offered", lambda: ask_servers() or page.shows("#upgrade"))
         page.screenshot("upgrade")

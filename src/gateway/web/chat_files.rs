@@ -77,6 +77,7 @@ pub(super) const CHAT_FILES: &[(&str, &[u8])] = files![
     "messages/words.js",
     "model/chat_url.js",
     "model/directory.js",
+    "model/drafts.js",
     "model/events.js",
     "model/excerpt.js",
     "model/file_store.js",

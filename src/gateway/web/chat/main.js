@@ -362,12 +362,12 @@ $("scroller").onclick = $("thread-scroller").onclick = $("side-body").onclick = 
   const link = !event.defaultPrevented && takeLink(event, chat.session.servers.addresses);
   if (link) follow(link);
 };
-connectReload(() => [composer, threadPanel.composer].some(({ uploads }) => uploads.hasAny));
+connectReload();
 offerMemberList();
 offerOwnMenu({
   changePassword: (...change) => entrance.changePassword(...change),
-  leave() {
-    entrance.leave();
+  async leave() {
+    await entrance.leave();
     if (!chat.session) endPush();
   },
 });

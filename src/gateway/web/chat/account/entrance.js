@@ -2,6 +2,7 @@
 
 import { whyNoSocket } from "../session/dial.js";
 import { deliver, logIn, logOut } from "../session/errands.js";
+import { draftsOf, forgetDraftFiles } from "../model/drafts.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser } from "../model/memory.js";
 import { ask } from "../model/state.js";
 import { forgetSlots, hasSlots, hasUnsent, leftSlots, newSlot, ownSlot } from "../session/slots.js";
@@ -11,6 +12,7 @@ import { finishSignOn, isBackFromProvider } from "./sign_on.js";
 import { askAnyServer } from "../session/stranger.js";
 import { saveRealName } from "./user_name.js";
 import { Welcome } from "./welcome.js";
+import { confirmed } from "../widgets/dialog.js";
 import { resetAddress } from "../widgets/layers.js";
 
 // As long as the servers keep a login without use. They do not end the shared password of `ring`, or a token that an admin made.
@@ -176,11 +178,14 @@ export class Entrance {
   }
 
   // The next person at this computer must not go on as this one, nor see the names of the rooms.
-  leave() {
-    const { name, token } = this.#user;
-    if (hasUnsent(name) && !confirm("Some of your messages are not sent yet. Leave, and discard them?")) return;
+  async leave() {
+    const user = this.#user;
+    const { name, token } = user;
+    const lost = [hasUnsent(name) && "messages that are not sent yet", draftsOf(name).length > 0 && "drafts"].filter(Boolean).join(" and ");
+    if (lost && !((await confirmed(`You have ${lost}. Log out, and discard them?`, "Log out")) && user === this.#user)) return;
     this.#stop();
     keepForAll({ stays: false });
+    forgetDraftFiles(name);
     forgetUser(name);
     forgetSlots(name);
     resetAddress();

@@ -2,6 +2,7 @@
 // and the drafts are encrypted: src/server/replicated_log/login/move_code.rs.
 
 import { referenceIn } from "../messages/commands.js";
+import { forgetDraftFiles } from "../model/drafts.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser, pairs } from "../model/memory.js";
 import { newToken } from "../session/errands.js";
 import { forgetSlots, unsentOf } from "../session/slots.js";
@@ -68,6 +69,7 @@ export async function followAccount(name, token, reason) {
   // Only one code works. If another tab has already left with the drafts, its login counts for this tab, too.
   const hash = ofUser(name).token === token ? `#arrive=${code}:${luggage}` : "";
   keepForAll({ stays: false, moved: { name, url } });
+  forgetDraftFiles(name);
   forgetUser(name);
   forgetSlots(name);
   location.replace(url + hash);

@@ -7,7 +7,7 @@
 // The unsent messages are the truth: `followUnsent` starts and ends uploads to match them.
 
 import { numbered } from "../messages/commands.js";
-import { forgetFile, keepFile } from "../model/file_store.js";
+import { forgetFile, hasUnkeptFiles } from "../model/file_store.js";
 import { warn } from "../shell/notice.js";
 import { act, changed, chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
@@ -17,8 +17,6 @@ import { Upload } from "./uploads.js";
 
 /** By the key of the file. @type {Map<string, Upload>} */
 const running = new Map();
-/** The keys of the files that a reload would lose. @type {Set<string>} */
-const unkept = new Set();
 
 /** @param {Upload} upload */
 function watch(upload) {
@@ -40,11 +38,6 @@ export function sendWithFiles(room, text, uploads) {
   chat.connection?.save();
   followUnsent();
   changed();
-  for (const { note, file } of uploads) {
-    if (!file || !running.has(note.key)) continue;
-    unkept.add(note.key);
-    keepFile(note.key, file).then((isKept) => isKept && unkept.delete(note.key));
-  }
 }
 
 /** @param {{failure?: string, files: FileNote[]}} message */
@@ -56,7 +49,6 @@ export function uploadAgain(message) {
 /** @param {string} key */
 function forget(key) {
   running.delete(key);
-  unkept.delete(key);
   forgetFile(key);
 }
 
@@ -92,9 +84,8 @@ export function followUnsent() {
 export function haltUploads() {
   for (const upload of running.values()) upload.halt();
   running.clear();
-  unkept.clear();
 }
 
 window.addEventListener("beforeunload", (event) => {
-  if (unkept.size > 0) event.preventDefault();
+  if (hasUnkeptFiles()) event.preventDefault();
 });

@@ -1,8 +1,10 @@
 // The files of a message that is being written. Each is uploaded as soon as it is pasted, dropped or chosen.
+// The browser keeps a copy with the draft, from which the upload begins anew after a reload.
 // Once the message is sent, pending_files.js takes them over.
 
 import { element } from "../widgets/dom.js";
-import { keptFile } from "../model/file_store.js";
+import { filesOf, keepFilesOf } from "../model/drafts.js";
+import { forgetFile, keepFile, keptFile } from "../model/file_store.js";
 import { urlOf } from "./addresses.js";
 import { warn } from "../shell/notice.js";
 import { prepared, squareOf } from "./pictures.js";
@@ -56,11 +58,11 @@ export class Upload {
   /** @param {FileNote} note @param {Blob} [file] without it, the bytes are those that the browser has kept */
   constructor(note, file) {
     this.note = note;
-    this.file = file;
+    this.file = Promise.resolve(file ?? keptFile(note.key));
     this.bar = element("progress", { aria: { label: `Upload of ${note.name}` } });
     this.caution = element("small", { hidden: true, role: "status" }, "may contain its location");
     this.node = element("li", {}, element("bdi", {}, note.name), this.caution);
-    if (file?.type.startsWith("image/")) squareOf(file, THUMBNAIL_PIXELS).then((canvas) => this.node.prepend(canvas), () => {});
+    this.file.then((found) => found?.type.startsWith("image/") && squareOf(found, THUMBNAIL_PIXELS).then((canvas) => this.node.prepend(canvas), () => {}));
     this.start();
   }
 
@@ -92,7 +94,7 @@ export class Upload {
 
   /** @param {AbortSignal} signal @returns {Promise<number>} */
   async #run(signal) {
-    const file = this.file ?? (await keptFile(this.note.key));
+    const file = await this.file;
     if (!file) return Promise.reject({ reason: "this browser could not keep it, so attach it again" });
     const { blob, preview: small, width, height, mayHaveLocation } = await prepared(file);
     this.caution.hidden = !mayHaveLocation;
@@ -126,6 +128,7 @@ export class Uploads {
   /** By room or thread. @type {Map<string, Upload[]>} */
   #byRoom = new Map();
   #room = "";
+  #user = "";
 
   /** @param {HTMLFormElement} form */
   constructor(form) {
@@ -144,6 +147,8 @@ export class Uploads {
     };
     form.parentNode.ondragover = (event) => void (event.dataTransfer.types.includes("Files") && event.preventDefault());
     form.parentNode.ondrop = (event) => this.#take(event, event.dataTransfer.files);
+    // The next page uploads the files again, and needs their quota.
+    addEventListener("pagehide", ({ persisted }) => persisted || this.close());
   }
 
   /** Those of the open room. @returns {Upload[]} */
@@ -151,15 +156,12 @@ export class Uploads {
     return this.#byRoom.get(this.#room) ?? [];
   }
 
-  /** Whether the draft of any room has a file. */
-  get hasAny() {
-    return [...this.#byRoom.values()].some((uploads) => uploads.length > 0);
-  }
-
-  /** @param {string} room */
-  open(room) {
-    this.#room = room;
-    this.#set(room, this.present);
+  /** Shows the files that are stored with the draft for `room`. Another tab may have changed them. @param {string} user @param {string} room */
+  open(user, room) {
+    [this.#user, this.#room] = [user, room];
+    const uploads = filesOf(user, room).map((kept) => this.present.find(({ note }) => note.key === kept.key) ?? this.#start(room, kept));
+    for (const upload of this.present) if (!uploads.includes(upload)) upload.cancel();
+    this.#set(room, uploads);
   }
 
   /** A message has taken the files of `room`. @param {string} room */
@@ -168,13 +170,14 @@ export class Uploads {
       upload.node.querySelector("button").remove();
       upload.onChange = () => {};
     }
+    keepFilesOf(this.#user, room, []);
     this.#set(room, []);
   }
 
   close() {
     for (const upload of [...this.#byRoom.values()].flat()) upload.cancel();
     this.#byRoom.clear();
-    this.open("");
+    this.open("", "");
   }
 
   /** @param {Event} event @param {FileList} files */
@@ -189,20 +192,29 @@ export class Uploads {
     const room = this.#room;
     if (this.present.length + files.length > FILES_MAX) warn(`A message takes ${FILES_MAX} files. The others were left out.`);
     for (const file of files.slice(0, room ? FILES_MAX - this.present.length : 0)) {
-      const remove = () => {
-        upload.cancel();
-        this.#set(room, this.#byRoom.get(room)?.filter((other) => other !== upload) ?? []);
-      };
-      const name = shortName(file.name);
-      const upload = new Upload({ key: randomHex(16), name, reserved: [] }, file);
-      upload.node.append(element("button", { type: "button", title: "Remove", aria: { label: `Remove ${name}` }, onclick: remove }, "×"));
-      upload.onChange = () => {
-        if (!upload.failure) return;
-        warn(`${isolated(name)} was not uploaded: ${upload.failure}.`);
-        remove();
-      };
-      this.#set(room, [...this.present, upload]);
+      const kept = { key: randomHex(16), name: shortName(file.name) };
+      keepFile(kept.key, file);
+      keepFilesOf(this.#user, room, [...filesOf(this.#user, room), kept]);
+      this.#set(room, [...this.present, this.#start(room, kept, file)]);
     }
+  }
+
+  /** @param {string} room @param {import("../model/drafts.js").DraftFile} kept @param {File} [file] */
+  #start(room, { key, name }, file) {
+    const upload = new Upload({ key, name, reserved: [] }, file);
+    const remove = () => {
+      upload.cancel();
+      forgetFile(key);
+      keepFilesOf(this.#user, room, filesOf(this.#user, room).filter((other) => other.key !== key));
+      this.#set(room, this.#byRoom.get(room)?.filter((other) => other !== upload) ?? []);
+    };
+    upload.node.append(element("button", { type: "button", title: "Remove", aria: { label: `Remove ${name}` }, onclick: remove }, "×"));
+    upload.onChange = () => {
+      if (!upload.failure) return;
+      warn(`${isolated(name)} was not uploaded: ${upload.failure}.`);
+      remove();
+    };
+    return upload;
   }
 
   /** @param {string} room @param {Upload[]} uploads */

@@ -20,7 +20,6 @@ import { suggest } from "../widgets/suggestions.js";
 import { counted, folded } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
 
-const LINES_MAX = 12;
 const SUGGESTED_MAX = 8;
 const EVERYBODY = { here: "everybody who is here now", channel: "everybody who has this room" };
 
@@ -107,6 +106,8 @@ export class Composer {
       this.#keepEdit();
       if ([...this.#edits.values()].some((edit) => edit && edit[0] !== edit[1].original)) event.preventDefault();
     });
+    // In the next frame, because an observer must not resize what it observes.
+    new ResizeObserver(() => requestAnimationFrame(() => this.#fit())).observe(form);
     suggest(field, emojiNames, userNames, roomTitles, commandNames);
   }
 
@@ -120,7 +121,7 @@ export class Composer {
     if (id === this.room && me === this.user) return;
     this.#keepEdit();
     Object.assign(this, { room: id, user: me });
-    this.uploads.open(id);
+    this.uploads.open(me, id);
     this.#quotation.open(me, id);
     const edit = this.#edits.get(`${me} ${id}`);
     if (edit) this.#show(...edit);
@@ -283,8 +284,19 @@ export class Composer {
     if (!this.#edit) this.#keep(this.room, this.field.value);
   }
 
+  // Makes the field as high as its text, in a browser whose style sheets cannot.
+  #fit() {
+    const { field, form } = this;
+    if (CSS.supports("field-sizing", "content") || field.clientWidth === 0) return;
+    // The form keeps its height meanwhile, or the messages above it would scroll.
+    form.style.minHeight = `${form.offsetHeight}px`;
+    field.style.height = "auto";
+    field.style.height = `${field.scrollHeight}px`;
+    form.style.minHeight = "";
+  }
+
   #draw() {
-    this.field.rows = Math.min(this.field.value.split("\n").length, LINES_MAX);
+    this.#fit();
     if (this.#preview.hidden) this.#preview.replaceChildren();
     else withEmoji(this.field.value).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, "A preview of your message appears here.")));
   }

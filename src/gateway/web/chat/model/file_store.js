@@ -1,9 +1,12 @@
-// Keeps the files of unsent messages in the browser's database, so that they survive a reload. The browser may refuse, or have no space.
+// Keeps the files of drafts and unsent messages in the browser's database, so that they survive a reload. The browser may refuse, or have no space.
 
 const STORE = "files";
 
 /** @type {Promise<IDBDatabase> | undefined} */
 let database;
+
+/** The keys of the files that a reload would lose. @type {Set<string>} */
+const unkept = new Set();
 
 /** @returns {Promise<IDBDatabase>} */
 function open() {
@@ -28,11 +31,19 @@ async function transact(work) {
   }
 }
 
-/** @param {string} key @param {Blob} file @returns {Promise<boolean>} whether it is stored */
-export const keepFile = async (key, file) => (await transact((store) => store.put(file, key))) !== undefined;
+/** @param {string} key @param {Blob} file */
+export async function keepFile(key, file) {
+  unkept.add(key);
+  if ((await transact((store) => store.put(file, key))) !== undefined) unkept.delete(key);
+}
 
 /** @param {string} key @returns {Promise<Blob | undefined>} */
 export const keptFile = (key) => transact((store) => store.get(key));
 
 /** @param {string} key */
-export const forgetFile = (key) => transact((store) => store.delete(key));
+export function forgetFile(key) {
+  unkept.delete(key);
+  transact((store) => store.delete(key));
+}
+
+export const hasUnkeptFiles = () => unkept.size > 0;

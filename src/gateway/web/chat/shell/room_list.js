@@ -1,7 +1,8 @@
 // The user's rooms in the sidebar.
 
 import { changed, chat } from "../model/state.js";
-import { keepForUser, ofUser, pairs } from "../model/memory.js";
+import { draftsOf } from "../model/drafts.js";
+import { keepForUser, ofUser } from "../model/memory.js";
 import { dress } from "../widgets/faces.js";
 import { $, element, icon, place } from "../widgets/dom.js";
 import { counted } from "../text/text.js";
@@ -44,8 +45,7 @@ export function showRooms(rooms, present) {
   const folded = foldedOf(present.me);
   for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.textContent));
   // That of a thread is under room/root.
-  const kept = ofUser(present.me);
-  const drafts = new Set([...pairs(kept.drafts).keys(), ...pairs(kept.quotes).keys()].map((key) => key.split("/")[0]));
+  const drafts = new Set(draftsOf(present.me).map((key) => key.split("/")[0]));
   for (const room of rooms) {
     if (!links.has(room.id)) {
       const face = room.isPrivate ? [element("i", { className: "face" })] : [];

@@ -3,6 +3,7 @@
 // During a rolling upgrade, a reload could bring this page again, or the files of two versions. So the offer needs two facts: even the
 // oldest live server is newer than this page, and so is the page that this address serves now.
 
+import { hasUnkeptFiles } from "../model/file_store.js";
 import { isAllStored } from "../model/memory.js";
 import { confirmed } from "../widgets/dialog.js";
 import { $ } from "../widgets/dom.js";
@@ -30,10 +31,9 @@ export async function offerReload(oldest) {
   if (oldest === versions.oldest) $("upgrade").hidden = !isOffered || oldest === versions.dismissed;
 }
 
-/** @param {() => boolean} hasFiles whether a draft has a file, which the browser does not store */
-export function connectReload(hasFiles) {
+export function connectReload() {
   $("upgrade-reload").onclick = async () => {
-    const loss = isAllStored() ? hasFiles() && "Your texts stay, but you have to attach the files of your drafts again." : "This browser cannot store your drafts and unsent messages.";
+    const loss = isAllStored() ? hasUnkeptFiles() && "Your texts stay, but this browser could not store a file. You have to attach it again." : "This browser cannot store your drafts and unsent messages.";
     if (!loss || (await confirmed(`Reload now? ${loss}`, "Reload"))) location.reload();
   };
   $("upgrade-close").onclick = () => {

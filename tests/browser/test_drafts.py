@@ -1,0 +1,65 @@
+"""The page keeps what was written, or asks first."""
+
+from tests.browser.test_catching_up import post
+from tests.browser.test_parts import agree
+from tests.browser.test_pending_files import KEPT
+from tests.browser.test_pictures import opened
+from tests.browser.test_reading import TwoRooms
+from tests.harness.browser import ENTER
+
+PARAGRAPH = "the customer wants two invoices and a delivery before friday. " * 4
+FITS = "const { clientHeight, scrollHeight } = document.querySelector('#field'); return scrollHeight <= clientHeight + 1 && clientHeight"
+WITHOUT_FIELD_SIZING = "CSS.supports = () => false; document.querySelector('#field').style.fieldSizing = 'fixed'"
+
+
+class Drafts(TwoRooms):
+    def attach(self, name, form="#composer"):
+        """The file is gone from the disk once the browser has its copy."""
+        file, count = self.folder() / name, self.page.js(KEPT)
+        file.write_text(f"bytes of {name}")
+        self.page.attach(file, form)
+        self.page.until("the file is kept and uploaded", lambda: self.page.js(KEPT) == count + 1 and not self.page.shows("progress"))
+        file.unlink()
+
+    def test_files_survive_a_reload_and_a_closed_thread_and_a_logout_asks(self):
+        post(self.bob, "lobby", "a reply", post(self.bob, "lobby", "a question"))
+        page = self.log_in()
+        self.attach("offer.txt")
+        self.attach("wrong.txt")
+        page.click("#composer [aria-label='Remove wrong.txt']")
+        page.click("#messages .replies")
+        page.wait_for("#thread .body", "a question")
+        self.attach("answer.txt", "#thread-composer")
+        page.click("#thread-close")
+        page.reload()
+        page.until("the draft has its file", lambda: page.texts("#composer .uploads bdi") == ["offer.txt"])
+        page.type("#field", "the offer" + ENTER)
+        page.wait_for("[data-state=safe]:has(.download)", "the offer")
+        self.assertEqual(opened(page, ".message:last-child .download", "(bytes) => new TextDecoder().decode(bytes)"), "bytes of offer.txt")
+
+        page.own_menu("#leave")
+        page.wait_for(".question", "You have drafts")
+        page.screenshot("logout-with-draft")
+        page.click(".question .plain")
+        page.click("#messages .replies")
+        page.wait_for("#thread-composer .uploads", "answer.txt")
+        page.click("#thread-composer .uploads button")
+        page.type("#field", "half a thought")
+        self.attach("secret.txt")
+        page.own_menu("#leave")
+        agree(page)
+        page.wait_for("#name")
+        page.until("no file is left", lambda: page.js(KEPT) == 0)
+        self.assertNotRegex(page.js("return JSON.stringify(localStorage)"), "half a thought|secret")
+
+    def test_the_field_fits_its_text_without_field_sizing(self):
+        page = self.log_in()
+        page.js(WITHOUT_FIELD_SIZING)
+        one_line = page.js(FITS)
+        page.type("#field", PARAGRAPH)
+        height = page.js(FITS)
+        self.assertGreater(height, one_line)
+        page.js("document.querySelector('#composer').style.width = '20rem'")
+        page.until("the narrow field is higher", lambda: page.js(FITS) > height)
+        page.type("#field", ENTER)
+        page.until("the empty field has one line", lambda: page.js(FITS) == one_line)
