@@ -196,6 +196,8 @@ class WorkingDay(MailCase, TeamCase):
         expect_label(anna, "lobby", "lobby")
         anna.click("#thread-close")
         anna.click("#side-close")
+        anna.wait_for("#title", "design")
+        anna.click("#rooms a[href='#lobby']")
         anna.click(".replies")
         anna.type("#thread-field", "The third")
         jose.wait_for("#thread-typing", "Anna Schmidt")

@@ -55,6 +55,7 @@ import { counted } from "./text/text.js";
 import { offerMemberList } from "./shell/member_list.js";
 import { offerOwnMenu } from "./shell/own_menu.js";
 import { addConversation, addRoom } from "./shell/room_list.js";
+import { SEARCH_HASH } from "./shell/search.js";
 import { connectReload, offerReload } from "./shell/upgrade.js";
 import { clearView, refresh } from "./shell/view.js";
 
@@ -106,6 +107,10 @@ function followAddress(hash) {
   const [link, place, { roster }] = [linkIn(hash), placeAt(hash), chat];
   if (link) follow(link);
   else open(chat.present.id, undefined, false);
+  if (hash === SEARCH_HASH) {
+    search.open();
+    focusOn();
+  }
   if (place) roster.settled.then(() => roster === chat.roster && roster.isKept && showPlace(place));
 }
 
@@ -395,7 +400,7 @@ document.onkeydown = (event) => {
 onAddress((hash) => {
   const id = hash.slice(1).toLowerCase();
   if (invitation()) location.reload();
-  else if (chat.present && (linkIn(hash) || placeAt(hash))) followAddress(hash);
+  else if (chat.present && (linkIn(hash) || placeAt(hash) || hash === SEARCH_HASH)) followAddress(hash);
   else if (chat.present && isRoom(id)) open(id);
 });
 // The user may have mended a certificate in another window.

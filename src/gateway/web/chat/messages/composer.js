@@ -12,6 +12,7 @@ import { subjectOf, withCopy } from "./quoting.js";
 import { confirmed } from "../widgets/dialog.js";
 import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
+import { withoutEmptyItem } from "../text/editing.js";
 import { emojiNames, withEmoji } from "../text/emoji.js";
 import { keepForUser, ofUser, pairs } from "../model/memory.js";
 import { people } from "../model/people.js";
@@ -176,7 +177,8 @@ export class Composer {
   // The line to send. Undefined if it is a command beside a quotation, or if that has no reference yet: `again` is called once it has.
   #line(again) {
     const [{ room, field: { value } }, { isEmpty, request }] = [this, this.#quotation];
-    if (this.#edit || isEmpty) return value.trimEnd();
+    const line = withoutEmptyItem(value);
+    if (this.#edit || isEmpty) return line.trimEnd();
     if (request) {
       if (!chat.session.isOnline) warn("The quotation needs a connection. Your message stays in the field until then.");
       request.then(() => room === this.room && value === this.field.value && this.#quotation.reference && again());
@@ -184,9 +186,9 @@ export class Composer {
     }
     try {
       // A command that is typed after the author's mention must not be posted either.
-      const [mention = ""] = AUTHOR.exec(value) ?? [];
-      const text = textOnly(value.slice(mention.length).trimEnd(), "sent with a quotation");
-      return mention ? mention + text : value.trimEnd();
+      const [mention = ""] = AUTHOR.exec(line) ?? [];
+      const text = textOnly(line.slice(mention.length).trimEnd(), "sent with a quotation");
+      return mention ? mention + text : line.trimEnd();
     } catch ({ message }) {
       return void warn(message);
     }
@@ -201,11 +203,12 @@ export class Composer {
   // The draft stays until the servers have the timer.
   sendLater() {
     this.#formatting.endTyping();
-    const [{ room, field: { value } }, text] = [this, this.#line(() => this.sendLater())];
-    if (text === undefined) return;
+    const { room, field: { value } } = this;
+    if (this.#line(() => this.sendLater()) === undefined) return;
     if (this.uploads.present.length > 0) warn("A message with files cannot be sent later.");
     else {
-      editTimer({ room_id: room, text, quote: this.#quotation.reference }, () => {
+      // The user may type on in the dialog, so a last space or marker stays.
+      editTimer({ room_id: room, text: value, quote: this.#quotation.reference }, () => {
         if ((pairs(ofUser(this.user).drafts).get(room) ?? "") === value) this.#clear(room);
         this.#draw();
       });

@@ -61,7 +61,9 @@ export class ThreadPanel {
   /** @type {Thread | null} */
   thread = null;
 
-  constructor() {
+  /** @param {() => void} closed is called when the thread has closed */
+  constructor(closed) {
+    this.closed = closed;
     this.composer = new Composer($("thread-composer"), {
       say: (line, parts) => this.#say(line, parts),
       types: () => tellTyping(this.thread.id, this.thread.root),
@@ -114,6 +116,7 @@ export class ThreadPanel {
     this.timeline.clear();
     $("thread").hidden = true;
     $("chat").classList.remove("threaded");
+    this.closed();
     changed();
   }
 

@@ -4,6 +4,7 @@ import { nameOf } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
+import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
@@ -67,8 +68,8 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped 
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
     if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
-    const line = words.value.trimEnd() || (quote ? FORWARDED : "");
-    if (room && quote && line !== text) textOnly(line.replace(AUTHOR, ""), "sent later");
+    const line = withoutEmptyItem(words.value).trimEnd() || (quote ? FORWARDED : "");
+    if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), "sent later");
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);

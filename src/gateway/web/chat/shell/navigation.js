@@ -28,7 +28,7 @@ import { tellTyping } from "../messages/typing.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room */
 
-export const threadPanel = new ThreadPanel();
+export const threadPanel = new ThreadPanel(returnBehindList);
 
 export const composer = new Composer($("composer"), {
   say: obey,
@@ -102,7 +102,7 @@ export function openList(list) {
  */
 export function open(id, seq, isChosen = true) {
   // Back must not lead into a room that the user has left: that would join it again.
-  const isNewPlace = isChosen && chat.rooms.has(chat.present?.id) && (chat.present?.id !== id || mainList() !== undefined);
+  const isNewPlace = isChosen && chat.rooms.has(chat.present?.id) && (chat.present?.id !== id || mainList() !== undefined || (search.isOpen && search.covers));
   closeDrawer();
   threadPanel.close();
   if (listCovers() || chat.present?.id !== id) closeList();
@@ -113,11 +113,24 @@ export function open(id, seq, isChosen = true) {
   if (isChosen) focusOn($("talk"));
 }
 
+/** The room that was behind the list, while a thread of another room is open beside it. @type {string | undefined} */
+let behindList;
+
 /** The thread's room opens behind the list, where nothing counts as read. @param {string} id @param {number} root @param {number} [seq] the reply to show */
 export function openThreadBesideList(id, root, seq) {
+  if (mainList()) behindList ??= chat.present.id;
   makePresent(id, undefined, true);
   setAddress(hashOf(id));
   threadPanel.open(chat.present, root, seq);
+}
+
+// The thread has closed. Closing the list has to lead to the room from which the user came, because the next words are meant for that one.
+function returnBehindList() {
+  const id = behindList;
+  behindList = undefined;
+  if (!mainList() || !chat.rooms.has(id) || id === chat.present.id) return;
+  makePresent(id, undefined, false);
+  setAddress(hashOf(id));
 }
 
 function makePresent(id, seq, isChosen) {
@@ -270,11 +283,26 @@ function grant(wish, user, words, refuse) {
 
 let isLookedUp = false;
 
+/** Whether the page knows that `user` can get a private message. @param {string} user */
+const isReachable = (user) => people.accounts.has(user) || [...chat.rooms.values()].some(({ members }) => members.has(user));
+
+/** Whether the servers say that `user` has no account and is not connected. They would refuse a private message. @param {string} user */
+async function isNobody(user) {
+  const answers = await Promise.all(["PEOPLE", "USERS"].map((type) => ask(type, { names: [user] }))).catch(() => undefined);
+  return answers !== undefined && !answers[0].people?.length && !answers[1].users?.length;
+}
+
 /** The page knows only the people whom it has met. So it loads those called `name`, and submits the line again. @param {string} name */
 async function lookUp(name) {
   const [room, line] = [chat.present, $("field").value];
   await people.search(name);
+  const { to } = parse(line);
+  const isMistyped = to && !isReachable(to) && (await isNobody(to));
   if (room !== chat.present || line !== $("field").value) return;
+  if (isMistyped) {
+    warn(`Not sent: there is no user @${to}.`);
+    return;
+  }
   isLookedUp = true;
   $("composer").requestSubmit();
   isLookedUp = false;
@@ -283,12 +311,13 @@ async function lookUp(name) {
 // Returns whether the line was accepted.
 function obey(line, { uploads, reference }) {
   const { word, rest } = split(line);
-  const name = ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
-  if (name && !isLookedUp && chat.session.hasMembers && chat.session.isOnline) {
+  const { text, to, type, content, wish, user, words, ofBot, wrong = refusalOf(wish) } = parse(line, uploads.length > 0);
+  const begun = chat.session.hasMembers && ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
+  const name = begun || (to && (text || uploads.length > 0) && !isReachable(to) && to);
+  if (name && !isLookedUp && chat.session.isOnline) {
     lookUp(name);
     return false;
   }
-  const { text, to, type, content, wish, user, words, ofBot, wrong = refusalOf(wish) } = parse(line, uploads.length > 0);
   if (wrong) {
     warn(wrong);
     return false;

@@ -14,6 +14,9 @@ import { counted, isolated } from "../text/text.js";
 // The query is sent when the user has not typed for this long.
 const PAUSE_MS = 250;
 
+// The address of results that lie over the messages, so that Back returns to them.
+export const SEARCH_HASH = "#/search";
+
 export class Search {
   // The current search: {query, isDue: a page is wanted, next, incomplete, error}.
   #search = { query: "" };
@@ -54,7 +57,7 @@ export class Search {
   open() {
     this.hooks.opened();
     if (this.isOpen) return;
-    openLayer({ node: $("search"), hide: () => $("chat").classList.remove("searching"), covers: () => this.covers });
+    openLayer({ node: $("search"), hide: () => $("chat").classList.remove("searching"), covers: () => this.covers, hash: this.covers ? SEARCH_HASH : undefined });
     $("chat").classList.add("searching");
     this.recheck();
   }

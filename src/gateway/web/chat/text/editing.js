@@ -145,6 +145,14 @@ export function continued(draft) {
   return replaced(draft, `\n${quotes}${marker ? `${indent}${marker.replace(/\d+/, (number) => String(Number(number) + 1))} ` : ""}`);
 }
 
+/** `text` without a last line that has only the marker which a button or `continued` has offered. A lone "2. " is an answer. @param {string} text */
+export function withoutEmptyItem(text) {
+  const from = text.lastIndexOf("\n") + 1;
+  const [start = "", , , marker = ""] = START.exec(text.slice(from)) ?? [];
+  const isOffered = start.endsWith(" ") && from + start.length === text.length && (from > 0 || !/\d/.test(marker));
+  return isOffered && !isInCode({ text, from, to: from }) ? text.slice(0, from) : text;
+}
+
 /** A marker that is typed out of habit replaces the one that `continued` has offered. @param {Draft} draft @returns {Draft | undefined} */
 export function withOneMarker(draft) {
   const { from } = wholeLines(draft);
