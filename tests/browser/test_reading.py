@@ -58,6 +58,7 @@ class Reading(TwoRooms):
         page.click("#show-inbox")
         expect_list(page, *texts[:20])
         page.wait_for("#side .part-rest", "with 1 mention of you")
+        page.js("document.querySelector('#side .part-rest').scrollIntoView()")
         page.screenshot("long-inbox")
         page.click("#side .part-head .quiet")
         self.expect_counts(23, 1)

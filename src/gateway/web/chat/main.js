@@ -12,7 +12,7 @@ import { after } from "./session/clock.js";
 import { rootOf } from "./messages/commands.js";
 import { Connection } from "./session/connection.js";
 import { titles } from "./model/directory.js";
-import { $, isComposing } from "./widgets/dom.js";
+import { $, isComposing, letterOf } from "./widgets/dom.js";
 import { focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
 import { Entrance, invitation } from "./account/entrance.js";
 import { offerMail } from "./account/mail.js";
@@ -381,11 +381,12 @@ onNotificationClick((id, seq) => chat.present && isRoom(id) && open(id, seq));
 document.onkeydown = (event) => {
   if ($("chat").hidden || hasDialog() || event.defaultPrevented || isComposing(event)) return;
   const { key, altKey, ctrlKey, metaKey, shiftKey, target } = event;
-  if ((ctrlKey || metaKey) && key === "k") finder.show();
+  const letter = (ctrlKey || metaKey) && letterOf(event);
+  if (letter === "k") finder.show();
   // In the search field, the same keys open the browser's own search.
-  else if ((ctrlKey || metaKey) && key === "f" && !$("show-search").hidden && target !== search.field) search.focus();
-  else if ((ctrlKey || metaKey) && key === "u" && chat.roster.isKept) showPlace("unread");
-  else if ((ctrlKey || metaKey) && key === "j" && chat.roster.isKept) showPlace("mentions");
+  else if (letter === "f" && !$("show-search").hidden && target !== search.field) search.focus();
+  else if (letter === "u" && chat.roster.isKept) showPlace("unread");
+  else if (letter === "j" && chat.roster.isKept) showPlace("mentions");
   else if (altKey && shiftKey && (key === "ArrowUp" || key === "ArrowDown")) openNextUnread(key === "ArrowUp");
   else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     const { sorted } = chat.roster;

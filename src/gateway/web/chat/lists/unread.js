@@ -113,9 +113,12 @@ function headingOf({ room: { id, title }, rest }, markPart) {
 
 /** @param {Part} part @returns {Row[]} */
 function messagesOf({ room, listed }) {
-  /** @param {Chat} said */
-  const build = (said) => (room.shows(said) ? answerable(said, { label: "Show" }) : answerable(said, { label: "In a thread" }, rootOf(room, said)));
-  return listed.map((said) => ({ shows: [said.seq, said.content], build: () => build(said) }));
+  return listed.map((said, at) => {
+    const [root, above] = [rootOf(room, said), listed[at - 1]];
+    const followsThread = root > 0 && above !== undefined && (rootOf(room, above) || above.seq) === root;
+    const build = () => (root ? answerable(said, { label: "In a thread" }, root, followsThread) : answerable(said, { label: "Show" }));
+    return { shows: [said.seq, said.content, followsThread], build };
+  });
 }
 
 /** @param {Part} part @returns {Row[]} */

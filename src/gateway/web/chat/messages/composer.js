@@ -82,7 +82,7 @@ export class Composer {
       field.focus();
     });
     this.#formatting.bar.append(Object.assign(previewButton, { ariaPressed: "false" }));
-    form.querySelector(".attach").after(this.#formatting.bar);
+    form.querySelector(".attach").after(this.#formatting.fold, this.#formatting.bar);
     field.before(this.#preview);
     this.uploads.list.before(this.#quotation.node);
     form.onsubmit = (event) => {

@@ -6,7 +6,7 @@ import { SEPARATOR } from "../text/marks.js";
 import { markdownOfHtml } from "../text/pasted.js";
 import { BOLD, CODE, ITALIC, SIGNS } from "../text/pieces.js";
 import { Sheet, form, labelled } from "../widgets/dialog.js";
-import { element } from "../widgets/dom.js";
+import { element, letterOf } from "../widgets/dom.js";
 import { signOf } from "./icons.js";
 import { isCommand } from "./commands.js";
 
@@ -48,9 +48,13 @@ export class Formatting {
       tool("list", "List", () => this.show(toggledLines(this.draft, "list"))),
       tool("quote", "Quote", () => this.show(toggledLines(this.draft, "quote"))),
     );
+    // On a phone, the style sheet folds the bar away behind this button.
+    this.fold = Object.assign(tool("fold", "Formatting", () => {
+      this.fold.ariaExpanded = String(this.fold.ariaExpanded === "false");
+    }), { ariaExpanded: "false", onmousedown: () => false });
     field.addEventListener("keydown", (event) => {
       // On a Mac, Ctrl+B moves the caret.
-      const style = (/Mac/.test(navigator.platform) ? event.metaKey : event.ctrlKey) && !event.altKey && KEYS[event.key];
+      const style = (/Mac/.test(navigator.platform) ? event.metaKey : event.ctrlKey) && !event.altKey && KEYS[letterOf(event)];
       if (!style) return;
       event.preventDefault();
       this.#toggle(style);

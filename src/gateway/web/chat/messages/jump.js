@@ -12,6 +12,7 @@ import { home } from "../model/home.js";
 import { ask } from "../model/state.js";
 import { warn } from "../shell/notice.js";
 import { nameOf } from "../model/people.js";
+import { lineOf } from "./words.js";
 
 export const hashOf = (room, seq) => (seq ? `#${room}/${seq}` : `#${room}`);
 
@@ -117,7 +118,7 @@ export class Jump {
     const message = room.messages.find((one) => one.seq === seq);
     if (message?.text === null && room.detailsOf(seq)?.replies > 0) return;
     if (message && message.text !== null) {
-      readOut(`${nameOf(message.sender)} in ${room.title}: ${message.text.slice(0, 300)}`);
+      readOut(`${nameOf(message.sender)} in ${room.title}: ${lineOf(message.text)}`);
       return;
     }
     explain("This message was deleted, or is no longer stored.");

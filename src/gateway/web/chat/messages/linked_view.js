@@ -117,7 +117,7 @@ export class Cards {
     showWords(body, words, chat.session?.name, TEXT_MAX);
     if (words.length > TEXT_MAX) body.append("…");
     const inner = deeper.length > 0 ? this.#cardOf(deeper, link) : "";
-    return element("div", { className: "linked", dir: "ltr" }, sourceOf(linked, Boolean(link?.isThread)), inner, body, this.#files.get(key) ?? "");
+    return element("div", { className: "linked", dir: "ltr", role: "blockquote", aria: { label: `Quotation of ${nameOf(linked.sender)}` } }, sourceOf(linked, Boolean(link?.isThread)), inner, body, this.#files.get(key) ?? "");
   }
 
   /** Call it for each frame: photos arrive later. @param {HTMLElement} body */

@@ -2,12 +2,14 @@
 
 import { element } from "../widgets/dom.js";
 import { MessageView } from "./message_view.js";
+import { nameOf } from "../model/people.js";
 import { Room } from "../model/rooms.js";
 import { chat } from "../model/state.js";
 import { atomsOf } from "../text/markdown.js";
 import { dayOf, shortTime } from "../text/times.js";
 import { tagsOf, withQuote } from "./commands.js";
-import { lookUp, noteUpdate } from "./linked.js";
+import { chainOf, lookUp, noteUpdate } from "./linked.js";
+import { knowledgeFor, lineOf } from "./words.js";
 
 /** @typedef {{room_id: string, seq: number, sender_id: string, timestamp: number, content: string}} Chat */
 
@@ -73,6 +75,21 @@ export function drafted(text) {
   return drawnEachFrame(element("div", { className: "drafted" }, view.body), () => view.showBody());
 }
 
+/** One line with the message that a reply answers. @param {string} id of its room @param {number} seq @returns {HTMLElement} */
+export function questionOf(id, seq) {
+  const line = element("div", { className: "answered" });
+  /** @type {unknown[]} */
+  let drawn = [];
+  return drawnEachFrame(line, () => {
+    const [root] = chainOf({ href: "", id, seq, isThread: false }) ?? [];
+    const state = root?.state === "shown" ? [root, nameOf(root.sender), ...knowledgeFor(root.text)] : [root];
+    if (state.every((value, at) => value === drawn[at])) return;
+    drawn = state;
+    if (root?.state === "shown") line.replaceChildren("In reply to ", element("bdi", {}, nameOf(root.sender)), ": ", element("bdi", {}, lineOf(root.text)));
+    else line.replaceChildren(root?.state === "gone" ? "In reply to a deleted message" : "In reply to an earlier message");
+  });
+}
+
 export const OUTSIDERS = "Some recipients do not have access to this message. They will only see that you have quoted something.";
 
 /** The card of a quotation that is not sent yet. @param {string} reference @param {string} [id] of a room: it warns if some readers there cannot see the card */
@@ -85,5 +102,5 @@ export function previewOf(reference, id) {
 
 /** Call it for each frame: names, photos and linked messages arrive later. */
 export function drawQuoted() {
-  for (const one of document.querySelectorAll(".quotation, .drafted")) drawers.get(one)?.();
+  for (const one of document.querySelectorAll(".quotation, .drafted, .answered")) drawers.get(one)?.();
 }

@@ -314,7 +314,7 @@ export class Timeline {
 
   #onKey(event) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (!step || event.altKey || !event.target.matches(".message, .tools button")) return;
+    if (!step || event.altKey || !event.target.matches(".message, .message :is(a, button)")) return;
     event.preventDefault();
     const nodes = [...this.list.querySelectorAll(".message")];
     nodes[nodes.indexOf(event.target.closest(".message")) + step]?.focus();

@@ -4,12 +4,15 @@ import { home } from "../model/home.js";
 import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { commentOf, hasTag } from "./commands.js";
 import { colour } from "../text/code_colours.js";
 import { formatted } from "../text/formatted.js";
 import { GROUPS, withoutMentionMarks } from "../text/text.js";
 import { element, icon } from "../widgets/dom.js";
 import { showOwnEmoji } from "../widgets/own_emoji.js";
 
+// The length of a message in one line.
+const LINE_MAX = 300;
 // A message of at most this many emoji, and nothing else, shows them large.
 const LARGE_MAX = 6;
 
@@ -78,6 +81,16 @@ export function showWords(body, words, me, length) {
     if (block.dataset.language) colour(block.children[0], block.dataset.language.toLowerCase());
     block.append(copyButton(() => codeOf(words, at)));
   }
+}
+
+/** A message in one line, as its readers see it: without Markdown, and with only the host of an address. @param {string} text @returns {string} */
+export function lineOf(text) {
+  const body = element("div");
+  showWords(body, commentOf(text), chat.session?.name, LINE_MAX);
+  for (const link of body.querySelectorAll("a")) if (link.target && !link.title && link.host) link.replaceWith(link.host);
+  for (const picture of body.querySelectorAll("img")) picture.replaceWith(picture.alt);
+  for (const block of body.querySelectorAll("p, li, pre, blockquote, th, td")) block.replaceWith(" ", ...block.childNodes, " ");
+  return `${hasTag(text, "quote") ? "(with a quotation) " : ""}${body.textContent}`.replace(/\s+/g, " ").trim();
 }
 
 /** Marks the words that a search has found. @param {Element} parent @param {string[]} found */

@@ -1,11 +1,11 @@
 // What the user sees and hears of the events of model/news.js.
 
 import { noteRevision } from "../lists/loading.js";
-import { wordsOf } from "../messages/commands.js";
 import { explain } from "../messages/jump.js";
 import { noteDeletion } from "../messages/linked.js";
 import { noteDetails } from "../messages/quoted.js";
 import { stopsTyping } from "../messages/typing.js";
+import { lineOf } from "../messages/words.js";
 import { labelOf } from "../model/directory.js";
 import { nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
@@ -39,7 +39,7 @@ function onMessage({ room, said, message, thread, root, isSeen, isImported, drop
   stopsTyping(message.sender);
   timeline.shifted(-dropped);
   if (message.isMine || isImported) return;
-  if (root ? root === threadPanel.thread?.root : room === chat.present) readOut(`${nameOf(message.sender)}: ${wordsOf(message.text).slice(0, 300)}`);
+  if (root ? root === threadPanel.thread?.root : room === chat.present) readOut(`${nameOf(message.sender)}: ${lineOf(message.text)}`);
   // The inbox tells an account of its mentions and replies.
   const isTold = !isSeen && (chat.roster?.isKept ? room.notify === "all" && !root : message.isMention);
   if (isTold) tellOf({ room, message });

@@ -9,6 +9,13 @@ export const NARROW = matchMedia("(max-width: 62rem)");
 // Whether a key belongs to an input method. Safari ends the composition before it reports the last key, which then has only this code.
 export const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
+/** The letter of a shortcut. In a script such as Cyrillic, the place of the key stands for its Latin letter. @param {KeyboardEvent} event */
+export function letterOf({ key, code, altKey, shiftKey }) {
+  // Windows reports AltGr, which types letters such as ł, as Ctrl+Alt.
+  const letter = /^Key[A-Z]$/.test(code) && /\P{ASCII}/u.test(key) && !altKey ? code[3] : key;
+  return shiftKey ? letter.toUpperCase() : letter.toLowerCase();
+}
+
 // An element `name` with properties, attributes of accessibility (in `aria`) and children.
 /** @type {<Name extends keyof HTMLElementTagNameMap>(name: Name, properties?: object, ...children: (Node | string)[]) => HTMLElementTagNameMap[Name]} */
 export function element(name, { aria = {}, ...properties } = {}, ...children) {

@@ -3,7 +3,7 @@
 // A layer is a thread, a list, the search, a drawer, a menu or a dialog. Escape and Back close the top layer, and only that.
 // A letter that is typed outside a field goes to the nearest field that the user can see.
 
-import { $, isComposing } from "./dom.js";
+import { $, isComposing, letterOf } from "./dom.js";
 import { leaveVisit, onStep, writeHistory } from "./history.js";
 
 /**
@@ -132,7 +132,7 @@ function returnFocus({ node, opener, isByKeyboard }) {
 /** Whether `event` enters text, although the focus is on `target`, which is no field. @param {KeyboardEvent} event @param {Element} target */
 function isTyping(event, target) {
   const { key, ctrlKey, metaKey, altKey } = event;
-  if ((ctrlKey || metaKey) && !event.getModifierState("AltGraph")) return key === "v";
+  if ((ctrlKey || metaKey) && !event.getModifierState("AltGraph")) return letterOf(event) === "v";
   // A control that has the focus only because it was clicked must not be pressed again.
   if (key === " " || key === "Enter") return target.matches("button, a") && target.contains(pressed);
   return !altKey && ([...key].length === 1 || key === "Dead" || key === "Process");
