@@ -1,6 +1,6 @@
 """The page takes the names that it shows, and shows what the servers know about people and rooms."""
 
-from tests.browser.test_parts import fill, use_menu
+from tests.browser.test_parts import agree, fill, use_menu
 from tests.harness.bots import Bot
 from tests.harness.browser import ENTER, PASSWORD, Case
 from tests.harness.servers import Client
@@ -84,6 +84,7 @@ class Team(Case):
             page.wait_for(f"{dialog} li")
             page.js("document.querySelector(arguments[0]).close()", dialog)
         page.own_menu("#leave")
+        agree(page)
         page.wait_for("#name")
         self.assertEqual(page.js("return document.body.outerHTML.match(/.{0,80}(last words|Merger|Takeover|Anna|Hugo)/g)"), None)
         page.log_in("mika", PASSWORD)
