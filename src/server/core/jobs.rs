@@ -80,7 +80,7 @@ impl Jobs {
         let Reports { disk, bucket, bucket_owner, backup, other_chats, replaced_by } =
             self.reports.clone();
         let rest = Operation::default();
-        Operation { disk, bucket, bucket_owner, backup, other_chats, replaced_by, ..rest }
+        Operation { disk, bucket, backup, bucket_owner, other_chats, replaced_by, ..rest }
     }
 }
 
