@@ -70,6 +70,23 @@ async (load) => {
     held.push("a reload goes on with the session and its messages");
   }
   {
+    const siteAfter = (content) => {
+      const session = new Session({ name: "ann" }, "n1:1");
+      const [{ message_id }] = session.connected("n1:1", 0).send;
+      const { events } = session.receive({ type: "ERROR", message_id, content: { code: "NOT_ALLOWED", ...content } }, 0);
+      return events.find(({ type }) => type === "ended").siteUrl;
+    };
+    const url = "https://lyon.example.org/";
+    const reason = `the account ann belongs to the site lyon; log in at ${url}`;
+    same(siteAfter({ reason: "any words", cause: "account_elsewhere", site_url: url }), url);
+    same(siteAfter({ reason, cause: "of_a_later_version" }), undefined);
+    same(siteAfter({ reason }), url);
+    const { causeOf } = await load("session/cause.js");
+    same(causeOf({ reason: "this needs version 0.4 on all servers" }).cause, "needs_upgrade");
+    same(causeOf({ reason: "this needs version 0.4 on all servers", cause: "other" }).cause, "other");
+    held.push("the words of a refusal count only if an older server has sent no cause");
+  }
+  {
     const session = joined();
     const [{ message_id }] = session.say("lobby", "no", 0).send;
     const error = (code, retryable, id) => ({ type: "ERROR", message_id: id, content: { code, reason: code, retryable } });

@@ -95,6 +95,7 @@ pub(super) const CHAT_FILES: &[(&str, &[u8])] = files![
     "model/state.js",
     "service_worker.js",
     "session/answers.js",
+    "session/cause.js",
     "session/clock.js",
     "session/clock_worker.js",
     "session/connection.js",

@@ -82,7 +82,7 @@ export class Entrance {
   async #resume() {
     const own = await ownSlot();
     const { name, stays } = own ? { name: own.life.name, stays: true } : ofAll();
-    if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && `the account ${name} has moved; log in at ${newHomeOf(name)}` });
+    if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && `the account ${name} has moved; log in at ${newHomeOf(name)}`, siteUrl: newHomeOf(name) });
     const slot = own ?? (await this.#slotOf(name));
     const isElsewhere = !slot && hasSlots(name) && !tokenOf(name);
     // Only an account can have several sessions.
@@ -100,10 +100,10 @@ export class Entrance {
   async #submit({ name, typed, realName, password, chosen }) {
     if (!password) return this.#enter(name);
     const asTyped = typed && (await logInWithFactor(typed, password));
-    const { code, reason, token, name: known } = asTyped && !NO_SUCH_LOGIN.includes(asTyped.code) ? asTyped : await logInWithFactor(name, password, chosen);
+    const { code, reason, siteUrl, token, name: known } = asTyped && !NO_SUCH_LOGIN.includes(asTyped.code) ? asTyped : await logInWithFactor(name, password, chosen);
     const limit = name.includes("@") ? "An address works only if you have confirmed it at this site" : typed && "A full name works only if your user name was made from it";
     const advice = code === "WRONG_PASSWORD" && limit ? `. ${limit}; your user name always works` : "";
-    if (code) return this.#refuse({ name, code, reason: reason && reason + advice });
+    if (code) return this.#refuse({ name, code, reason: reason && reason + advice, siteUrl });
     keepForUser(known, { token, usedAt: Date.now(), hasAccount: true });
     await this.#enter(known, { password: chosen ?? password, isShown: true, realName, replaces: Boolean(chosen) });
     if (!token) this.chat.warn(`You will have to log in again in another tab and tomorrow: ${reason}.`);
@@ -158,23 +158,23 @@ export class Entrance {
   }
 
   // The session has ended, or has found no server for the form. Its unsent messages wait for the next login.
-  async ended({ code, reason }) {
+  async ended({ code, reason, siteUrl }) {
     if (this.#change) {
-      this.#change.end = { code, reason };
+      this.#change.end = { code, reason, siteUrl };
       return;
     }
     const { name, token } = this.#user;
     const isLoggedOut = token !== undefined && NO_PASSWORD.includes(code);
     if (isLoggedOut && ofUser(name).token === token) keepForUser(name, { token: undefined });
     this.#stop();
-    if (await followAccount(name, token, reason)) return;
+    if (await followAccount(name, token, siteUrl)) return;
     if (!hasUnsent(name) && code !== "NAME_IN_USE") forgetSlots(name);
-    this.#refuse({ name, code, reason: isLoggedOut ? "Your login has ended. Log in again." : reason });
+    this.#refuse({ name, code, reason: isLoggedOut ? "Your login has ended. Log in again." : reason, siteUrl, isLoggedOut });
   }
 
-  async #refuse({ name, code, reason }) {
+  async #refuse({ code, reason, ...rest }) {
     const told = code === "STRANDED" ? (await whyNoSocket()) || "No server can be reached. Try again in a moment." : reason;
-    this.#welcome.show({ name, code, reason: told });
+    this.#welcome.show({ ...rest, code, reason: told });
   }
 
   // The next person at this computer must not go on as this one, nor see the names of the rooms.

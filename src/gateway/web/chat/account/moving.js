@@ -53,11 +53,10 @@ async function askPatiently(content) {
 }
 
 /**
- * Goes to the site that the refusal of a login names, if it does.
- * @param {string} name @param {string | undefined} token @param {string | undefined} reason @returns {Promise<boolean>} whether it goes
+ * Goes to the site at `url`, if the refusal of a login has named one.
+ * @param {string} name @param {string | undefined} token @param {string | undefined} url @returns {Promise<boolean>} whether it goes
  */
-export async function followAccount(name, token, reason) {
-  const [, url] = /^the account .*; log in at (https?:\/\/\S+)$/.exec(reason ?? "") ?? [];
+export async function followAccount(name, token, url) {
   if (!url || !token || hasJustCome || new URL(url).origin === location.origin || !url.startsWith(location.protocol)) return false;
   const { code, key } = await askPatiently({ kind: "depart", name, token });
   if (!key) return false;

@@ -61,7 +61,7 @@ export class Welcome {
   }
 
   // Shows the form. If a session ended, also shows the reason.
-  show({ name = "", code, reason = "" }) {
+  show({ name = "", code, reason = "", siteUrl, isLoggedOut }) {
     if (code === "CHOOSE_PASSWORD") {
       this.invite({ name, code: $("password").value });
       return;
@@ -75,7 +75,7 @@ export class Welcome {
     else if (wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");
     else this.#ask("name");
     // The form itself says that a password is needed.
-    this.#refuse(code === "PASSWORD_NEEDED" && facts.guests === "no" && !reason.startsWith("Your") ? "" : reason);
+    this.#refuse(code === "PASSWORD_NEEDED" && facts.guests === "no" && !isLoggedOut ? "" : reason, siteUrl);
   }
 
   // Lets the account `name` choose a password with the invitation `code`. An invitation for many has no name.
@@ -105,9 +105,9 @@ export class Welcome {
     for (const id of ["password", "new-password", "new-again"]) $(id).value = "";
   }
 
-  #refuse(reason) {
-    // The account may belong to another site.
-    const [, words = reason, url] = /^(the account .*; log in at )(https?:\/\/\S+)$/.exec(reason) ?? [];
+  // `url` is the site to which the account belongs, if that is another one. It ends the text, as a link.
+  #refuse(reason, url) {
+    const words = url ? `${reason.replace(url, "").trimEnd()} ` : reason;
     $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
     if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }));
   }

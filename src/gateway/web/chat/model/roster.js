@@ -175,7 +175,7 @@ export class Roster {
     } catch (error) {
       // While a server of version 0.3 is a member, a room has only a name.
       const name = title.toLowerCase().replace(/\s+/g, "-");
-      const isOld = error.code === "UNKNOWN_TYPE" || (error.code === "CHANGE_REFUSED" && /needs version/.test(error.reason));
+      const isOld = error.code === "UNKNOWN_TYPE" || error.cause === "needs_upgrade";
       if (!isOld || !isName(name)) throw error;
       return isPrivate ? this.create([], name) : name;
     }

@@ -10,6 +10,7 @@
 // page) and `next`: undefined, {move: reason} or {end: reason, code}. The caller handles them in this order.
 
 import { READERS } from "./answers.js";
+import { causeOf } from "./cause.js";
 import { Detours } from "./detours.js";
 import { Requests, isSentOnce } from "./requests.js";
 import { beginResume, endResume, sharePosition } from "./resumption.js";
@@ -367,6 +368,7 @@ export class Session {
   #onError({ message_id: id, content }) {
     const code = String(content?.code ?? "UNKNOWN");
     const reason = String(content?.reason ?? "the server refused without a reason");
+    const { cause, siteUrl } = causeOf(content ?? {});
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
     const request = this.#requests.take(id);
     const isHello = request?.kind === "hello";
@@ -386,18 +388,18 @@ export class Session {
     } else if (request?.kind === "resume" || (request?.kind === "presence" && !isRetryable)) this.#onMembership(request, { type: "ERROR", content });
     else if (request?.kind === "probe" || request?.kind === "servers") return;
     else if (request?.kind === "login") this.#tell("login", { reason, isRetryable });
-    else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason);
+    else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason, cause);
     else if (code === "HELLO_TIMEOUT" || (isRetryable && code !== "STORAGE_FULL")) {
       if (isSentOnce(request)) this.#refuse(request, code, reason);
       else if (request?.kind === "inquiry") this.#requests.hold(request);
       this.#move(reason);
-    } else if (isHello) this.#end(code, reason);
-    else if (request?.message) this.#refuse(request, code, reason);
+    } else if (isHello) this.#end(code, reason, siteUrl);
+    else if (request?.message) this.#refuse(request, code, reason, cause);
     else if (request) this.#onJoinRefused(request, code, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id, chat: this.unsent.get(id) });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
-    else if (!id) this.#end(code, reason);
+    else if (!id) this.#end(code, reason, siteUrl);
   }
 
   // This server lacks messages that we have seen. Tries the others; if none has them, accepts the gap.
@@ -424,8 +426,8 @@ export class Session {
     this.#tell("refused", {});
   }
 
-  #refuse({ asker }, code, reason) {
-    if (asker) this.#tell("inquiry", { asker, error: { code, reason } });
+  #refuse({ asker }, code, reason, cause) {
+    if (asker) this.#tell("inquiry", { asker, error: { code, reason, cause } });
     else this.#tell("refused", { reason });
   }
 
@@ -469,12 +471,12 @@ export class Session {
     this.#step.next = { move: reason };
   }
 
-  #end(code, reason) {
+  #end(code, reason, siteUrl) {
     this.#giveUp();
     this.#gone = null;
     this.#phase = "ended";
     this.#step.next = { end: reason, code };
-    this.#tell("ended", { code, reason });
+    this.#tell("ended", { code, reason, siteUrl });
   }
 
   // Discards the state of the current connection.
