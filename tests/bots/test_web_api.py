@@ -67,6 +67,8 @@ class WebApi(TeamCase):
         bot, mika = self.bot("clumsy"), self.mika("yard")
         mika.say("hers", "yard")
         mika.ask("CREATE", room_id="board")
+        mika.ask("ROOM", content={"title": "Attic"})
+        mika.ask("ROOM", room_id="attic", content={"archived": True})
         slack = self.slack(bot)
         ts = slack.conversations_history(channel="yard")["messages"][0]["ts"]
         slack.reactions_add(channel="yard", timestamp=ts, name="+1::skin-tone-3")
@@ -76,6 +78,7 @@ class WebApi(TeamCase):
             ("channel_not_found", slack.conversations_info, {"channel": "#board"}),
             ("channel_not_found", slack.conversations_replies, {"channel": "#board", "ts": ts}),
             ("thread_not_found", slack.chat_postMessage, {"channel": "yard", "text": "a", "thread_ts": "1.000001"}),
+            ("is_archived", slack.chat_postMessage, {"channel": "attic", "text": "a"}),
             ("no_text", slack.chat_postMessage, {"channel": "yard", "text": " "}),
             ("message_not_found", slack.chat_delete, {"channel": "yard", "ts": "soon"}),
             ("cant_delete_message", slack.chat_delete, {"channel": "yard", "ts": ts}),
