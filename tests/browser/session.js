@@ -3,7 +3,8 @@
 async (load) => {
   const { Session } = await load("session/session.js");
   const { Silence } = await load("session/silence.js");
-  const { formatted, mentions } = await load("text/text.js");
+  const { formatted } = await load("text/formatted.js");
+  const { mentions } = await load("text/text.js");
   const held = [];
 
   const same = (found, wanted) => {
