@@ -30,6 +30,7 @@ class Access(TwoRooms):
 
     def test_a_screen_reader_gets_words_and_the_bounds_of_a_quotation(self):
         page = self.log_in()
+        page.wait_for("#empty")
         first = post(self.bob, "lobby", "**Plan**\n- read [the notes](https://a.example/notes)\n- see https://b.example/a/long?path=1")
         page.until("it is read out", lambda: page.texts("#read-out p") == ["bob: Plan read the notes see b.example"])
         reference = self.bob.ask("QUOTATION", room_id="lobby", content={"message": first})["content"]["reference"]

@@ -26,7 +26,7 @@ class Detours(TwoRooms):
             post(self.bob, room, f"a zebra in {room}")
         page = self.log_in(is_phone=True)
         page.search("zebra")
-        page.until("both are found", lambda: page.press(ENTER) or len(page.texts("#results .jump")) == 2)
+        page.until("both are found", lambda: page.js("document.querySelector('#search-form').requestSubmit()") or len(page.texts("#results .jump")) == 2)
         for room in ("lobby", "plans"):
             page.click(f"#results .jump[href^='#{room}']")
             page.until("the result is shown", lambda room=room: page.texts(".target .body") == [f"a zebra in {room}"] and not page.shows("#results"))

@@ -2,6 +2,7 @@
 
 from tests.browser.test_catching_up import expect_list, post
 from tests.browser.test_parts import agree
+from tests.browser.test_search import say_all
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.servers import Client
 
@@ -73,6 +74,14 @@ class Reading(TwoRooms):
         expect_list(page, *texts[21:41])
         page.click("#side .part-head .quiet")
         expect_list(page, *texts[41:])
+
+    def test_messages_of_one_millisecond_are_listed_and_marked_together(self):
+        say_all(self.bob, [f"alarm {number}" for number in range(59)], "plans")
+        page = self.log_in()
+        page.click("#show-inbox")
+        listed = page.until("some are listed", lambda: len(page.texts("#side .body")))
+        page.click("#side .part-head .quiet")
+        self.expect_counts(60 - listed, 0)
 
     def test_what_arrives_just_before_the_click_stays_unread(self):
         post(self.bob, "plans", "listed")

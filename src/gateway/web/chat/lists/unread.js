@@ -40,13 +40,13 @@ const isInInbox = (room) => room.mentions + room.unreadReplies > 0;
 /** The mentions, replies and invitations. @param {Room[]} rooms @returns {Promise<Item[]>} */
 const unreadItems = async (rooms) => (rooms.some(isInInbox) ? (await firstPages("INBOX", Infinity)).found.filter((item) => !item.is_read) : []);
 
-/** More than `most` of them, if there are more. @param {Room} room @param {number} most @returns {Promise<Chat[]>} */
+/** More than `most` of them and than the rest of that millisecond, if there are more. @param {Room} room @param {number} most @returns {Promise<Chat[]>} */
 async function unreadIn(room, most) {
   if (room.unread === 0 || room.notify === "nothing") return [];
   // The page counts new messages by itself, so its listing may not say where they begin.
   let after = (await ask("ROOMS", undefined, room.id)).rooms?.[0]?.read_index;
   const found = [];
-  while (after !== undefined && found.length <= most) {
+  while (after !== undefined && (found.length <= most || found[most - 1].timestamp === found.at(-1)?.timestamp)) {
     /** @type {{messages: Chat[], next?: number}} */
     const page = await ask("HISTORY", { after }, room.id);
     found.push(...page.messages.filter((said) => room.shows(said) && !room.detailsOf(said.seq)?.imported));
@@ -147,27 +147,30 @@ export function unreadList() {
   const remembered = remembering();
   /** How many messages the user wants to see, by room. @type {Map<string, number>} */
   const wanted = new Map();
-  const mostOf = (/** @type {Room} */ room) => wanted.get(room.id) ?? PAGE;
   /** @type {Part[]} */
   let parts = [];
 
   /** @param {Room} room @param {Promise<Item[]>} allItems @returns {Promise<Part>} */
   async function partOf(room, allItems) {
-    const [state, most] = [JSON.stringify(stateOf(room)), mostOf(room)];
+    const [state, most] = [JSON.stringify(stateOf(room)), wanted.get(room.id) ?? PAGE];
     // A room that refuses keeps its heading, which leads to the reason.
     const [said, all] = await Promise.all([remembered(room.id, [most, state], () => unreadIn(room, most)).catch(() => undefined), allItems]);
     const items = all.filter((item) => item.room_id === room.id);
     const messages = inOrder(room, /** @type {Chat[] | undefined} */ (said) ?? [], items);
-    return { room, state: said ? state : "", items, listed: messages.slice(0, most), rest: messages.slice(most) };
+    // No marker can separate the messages of one millisecond.
+    const cut = messages.findIndex(({ timestamp }, at) => at >= most && timestamp !== messages[at - 1].timestamp);
+    const end = cut < 0 ? messages.length : cut;
+    return { room, state: said ? state : "", items, listed: messages.slice(0, end), rest: messages.slice(end) };
   }
 
   /** @param {Part} part */
   function rowsOf(part) {
     const { room } = part;
     // A row outlives the part for which it was built.
-    const markPart = () => showOutcome(Promise.all(parts.filter((current) => current.room.id === room.id).map(markListed)));
+    const current = () => parts.find((other) => other.room.id === room.id) ?? part;
+    const markPart = () => showOutcome(markListed(current()));
     const showMore = () => {
-      wanted.set(room.id, mostOf(room) + PAGE);
+      wanted.set(room.id, current().listed.length + PAGE);
       changed();
     };
     return [headingOf(part, markPart), ...messagesOf(part), ...invitationOf(part), ...restOf(part, showMore)];
