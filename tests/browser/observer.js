@@ -21,7 +21,9 @@
   console.error = (...words) => faults.push(`console: ${words}`);
 
   // Nothing is posted without a deliberate action: a click, or Enter. A space between typed words is none.
-  let isDeliberate = false;
+  // After a reload, the page sends again what the user has posted before it.
+  const former = JSON.parse(sessionStorage.getItem("observer")) ?? {};
+  let isDeliberate = former.isDeliberate ?? false;
   let lastKey = "";
   on("pointerdown", () => {
     [isDeliberate, lastKey] = [true, ""];
@@ -38,6 +40,7 @@
   WebSocket.prototype.send = function (data) {
     const [, type] = /"type":"(CHAT|REACT|EDIT|DELETE|PIN|TOPIC|INVITE)"/.exec(data) ?? [];
     if (type && !isDeliberate) faults.push(`posted: typing has sent ${type}`);
+    checkMarker(data);
     // Another tab can read this, while the page stays hidden.
     if (!sockets.has(this)) this.addEventListener("message", (event) => /last of \w+/.test(event.data) && localStorage.setItem("heard", /last of \w+/.exec(event.data)));
     sockets.add(this);
@@ -120,7 +123,8 @@
     const isAsked = noteLayers().some((node) => node.matches(".question") && !before.includes(node));
     const [closed, wanted] = [before.filter((node) => !layers.includes(node)), isAsked ? [] : before.slice(-1)].map((nodes) => nodes.map(nameOf).join());
     if (closed !== wanted) faults.push(`layers: ${how} has closed [${closed}] of [${before.map(nameOf)}]`);
-    else if (room !== roomName()) faults.push(`layers: ${how} has also left the room`);
+    // A thread beside the inbox brings its own room, behind the list.
+    else if (room !== roomName() && !layers.some((node) => node.matches("#side[role=main]"))) faults.push(`layers: ${how} has also left the room`);
     closing = undefined;
   }
 
@@ -144,10 +148,33 @@
     skip();
   }
 
+  // The last of many messages is marked as read only after the page has drawn it, or has asked.
+  let undrawn;
+  const noteDrawn = () => {
+    if (undrawn && all("#messages, #side-list").some((list) => list.textContent.includes(undrawn.text))) undrawn = undefined;
+  };
+  new MutationObserver(noteDrawn).observe(document, { subtree: true, childList: true });
+  on("click", ({ target }) => {
+    if (target.closest(".question .danger")) undrawn = undefined;
+  });
+
+  function checkMarker(data) {
+    noteDrawn();
+    if (!undrawn || !data.includes('"type":"READ"')) return;
+    const { room_id: room, content } = JSON.parse(data);
+    if (room === undrawn.room && content.until >= undrawn.at) faults.push(`read: "${undrawn.text}" was never drawn`);
+  }
+
+  // A reload keeps the draft of the open room: its text and its files. An edit is no draft.
+  const openRoom = () => all("#rooms [aria-current]")[0]?.hash.slice(1);
+  const draft = () => (all("#composer .editing[hidden]").length > 0 ? [all("#field")[0].value, all("#composer .uploads bdi").map((name) => name.textContent)] : null);
+  on("pagehide", () => sessionStorage.setItem("observer", JSON.stringify({ isDeliberate, room: openRoom(), draft: draft() })));
+
   // What would end the session, change the account, or open a window of the browser.
   const AVOIDED = "#leave, [name=leave], #notifications, #greeting-notify, a[target], select, label:has(select), [type*=time], .attach, .download, [name=photo] *, [name=password] button, [name=end-login] *";
   on("click", (event) => {
-    if (!event.target.closest(AVOIDED)) return;
+    // The step that logs out clicks by script.
+    if (!event.target.closest(AVOIDED) || (event.target.matches("#leave") && !event.isTrusted)) return;
     event.preventDefault();
     event.stopImmediatePropagation();
   });
@@ -170,9 +197,8 @@
       await frame();
       for (const animation of document.getAnimations()) if (animation instanceof CSSTransition) animation.finish();
       for (const check of [checkTexts, checkLayers, checkReading]) check();
-      const room = document.querySelector("#rooms [aria-current]")?.hash.slice(1);
       const hasEarlierRoom = navigation.currentEntry.index > (history.state?.depth ?? 0);
-      return { faults: faults.splice(0), targets: targets(), room, mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
+      return { faults: faults.splice(0), targets: targets(), room: openRoom(), mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
     },
 
     /** Without a layer, Back skips the entries of those that were closed. */
@@ -182,6 +208,24 @@
       history.back();
       while (traversals === former || (!hadLayer && visit && history.state?.visit === visit)) await frame();
       await frame();
+    },
+
+    draft,
+
+    /** Whether the browser has the bytes of all files. Until then, the page asks before a reload. */
+    async hasStoredFiles() {
+      const keys = Object.values(localStorage).join().match(/(?<="key":")\w+/g);
+      if (!keys) return true;
+      const resultOf = (request) => new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+      const stored = await resultOf((await resultOf(indexedDB.open("roundtable.files"))).transaction("files").objectStore("files").getAllKeys());
+      return keys.every((key) => stored.includes(key));
+    },
+
+    hasFormerDraft: () => former.room !== openRoom() || !former.draft || JSON.stringify(former.draft) === JSON.stringify(draft()),
+
+    expectUndrawn(room, text, at) {
+      undrawn = { room, text, at };
+      noteDrawn();
     },
 
     async expectUnread(room, text) {

@@ -1,6 +1,6 @@
-"""A seeded user clicks what is visible, presses real keys, pastes, goes back and hides the tab. It never sets the focus.
+"""A seeded user clicks what is visible, presses real keys, pastes, attaches files, goes back, hides the tab, reloads, logs out and meets long inboxes.
 
-observer.js has the checks. SEEDS=1-200 chooses the seeds; the odd ones use a desktop, and the even ones a phone.
+It never sets the focus. observer.js has most checks. SEEDS=1-200 chooses the seeds; the odd ones use a desktop, and the even ones a phone.
 """
 
 import json
@@ -44,6 +44,7 @@ class User:
     def run(self):
         """The faults of the first step that has any."""
         weights = {self.click: 20, self.write: 9, self.shortcut: 5, self.escape: 3, self.back: 4, self.enter: 2, self.paste: 1, self.scroll: 1, self.hide: 1}
+        weights |= {self.attach: 3, self.reload: 2, self.log_out: 1, self.open_long_inbox: 1}
         for step in [*self.random.choices(list(weights), list(weights.values()), k=STEPS), None]:
             self.seen = self.page.js("return observer.look()")
             if self.seen["faults"] or not step:
@@ -85,17 +86,56 @@ class User:
     def scroll(self):
         self.page.devtools("Input.dispatchMouseEvent", type="mouseWheel", x=300, y=300, deltaX=0, deltaY=self.random.choice((-400, 400)))
 
+    def attach(self):
+        forms = [form for form in ("#thread-composer", "#composer") if self.page.shows(f"{form} .attach")]
+        if forms and not self.page.shows("dialog[open]"):
+            self.page.attach(__file__, forms[0])
+
+    def reload(self):
+        page = self.page
+        page.until("the browser has stored the files", lambda: page.js("return observer.hasStoredFiles()"))
+        page.reload()
+        self.settle_in()
+        page.until("the draft is the same", lambda: page.js("return observer.hasFormerDraft()"))
+
+    def log_out(self):
+        """It clicks by script, because a dialog that an earlier step has requested may yet cover the buttons."""
+        if self.page.shows("dialog[open]"):
+            return
+        page = self.page
+        text, files = page.js("const draft = observer.draft(); document.querySelector('#leave').click(); return draft") or ("", [])
+        if page.shows(".question"):
+            page.js("document.querySelector('.question .danger').click()")
+        else:
+            assert not (text.strip() or files), f"the logout has discarded {text!r} and {files} without a question"
+        page.log_in("ann", PASSWORD)
+        self.settle_in()
+
+    def settle_in(self):
+        self.page.until("the account's settings have arrived", lambda: self.page.js("return !document.querySelector('#chat').hidden && !document.querySelector('#show-later').hidden"))
+
+    def send_burst(self, room, burst, mention=""):
+        chats = ({"type": "CHAT", "message_id": f"{burst}-{number}", "room_id": room, "content": f"{number} of {burst}"} for number in range(BURST))
+        self.colleague.send("".join(json.dumps(chat) + "\n" for chat in chats).encode())
+        self.colleague.say(f"{mention}last of {burst}", room)
+
     def hide(self):
         room, tab, burst = self.seen.get("room"), self.page.call("/window"), os.urandom(4).hex()
         if room not in self.rooms:
             return
         self.page.switch(self.other_tab)
-        chats = ({"type": "CHAT", "message_id": f"{burst}-{number}", "room_id": room, "content": f"{number} of {burst}"} for number in range(BURST))
-        self.colleague.send("".join(json.dumps(chat) + "\n" for chat in chats).encode())
-        self.colleague.say(f"last of {burst}", room)
+        self.send_burst(room, burst)
         until("the hidden tab has the messages", lambda: self.page.js("return localStorage.heard") == f"last of {burst}")
         self.page.switch(tab)
         self.page.js("return observer.expectUnread(...arguments)", room, f"0 of {burst}")
+
+    def open_long_inbox(self):
+        room, burst = next(room for room in self.rooms if room != self.seen.get("room")), os.urandom(4).hex()
+        # The inbox also lists a mention from a room that the user has muted.
+        self.send_burst(room, burst, "@ann ")
+        [last] = self.colleague.ask("HISTORY", room_id=room, content={"last": 1})["content"]["messages"]
+        self.page.js("observer.expectUndrawn(...arguments)", room, f"last of {burst}", last["timestamp"])
+        self.page.press(SHORTCUTS["Ctrl+u"])
 
 
 class RandomUser(Case):
