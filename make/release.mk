@@ -60,8 +60,9 @@ first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over wit
 	cargo build --locked
 	$(PYTHON) tests.releases.first_release '$<' $(PROGRAM)
 
-browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
+browser-test: build ## the chat page with Firefox, WebKit, certificates from pebble and a stopped server; needs firefox-esr, geckodriver, webkit2gtk-driver, xvfb, certbot, pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
+	TEST_BROWSER=webkit xvfb-run --auto-servernum $(BROWSER_TEST) -k test_the_field_fits -k test_the_field_keeps -k test_the_inbox_closes -k test_cards_that_load_late
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
 

@@ -1,4 +1,4 @@
-"""A real browser, driven by WebDriver: Chromium, or Firefox if TEST_BROWSER=firefox. It ignores no certificate, and reaches only loopback."""
+"""A real browser, driven by WebDriver: Chromium, or what TEST_BROWSER names: firefox or webkit. It ignores no certificate, and reaches only loopback."""
 
 import atexit
 import base64
@@ -17,8 +17,14 @@ from pathlib import Path
 
 from tests.harness.servers import DEADLINE, ENV, Cluster, free_port, listens, until
 
-IS_FIREFOX = os.environ.get("TEST_BROWSER") == "firefox"
-DRIVER = "geckodriver" if IS_FIREFOX else "chromedriver"
+ENGINE = os.environ.get("TEST_BROWSER") or "chromium"
+IS_CHROMIUM, IS_FIREFOX = ENGINE == "chromium", ENGINE == "firefox"
+DRIVER = {"chromium": "chromedriver", "firefox": "geckodriver", "webkit": "WebKitWebDriver"}[ENGINE]
+# WebKit takes its settings from the environment. What is not for loopback goes to a proxy that does not exist, and no D-Bus daemon outlives a test.
+WEBKIT_ENV = {
+    "http_proxy": "http://127.0.0.1:9", "https_proxy": "http://127.0.0.1:9", "no_proxy": "127.0.0.1",
+    "DBUS_SESSION_BUS_ADDRESS": "disabled:", "WEBKIT_DISABLE_COMPOSITING_MODE": "1",
+}
 # A folder for screenshots of the states that the tests pass, at the size of a desktop and of a phone.
 SCREENSHOTS = os.environ.get("SCREENSHOTS")
 ENTER, TAB, ESCAPE, UP = "\ue007", "\ue004", "\ue00c", "\ue013"
@@ -56,6 +62,11 @@ def firefox_options(profile):
     return {"moz:firefoxOptions": {"binary": shutil.which("firefox-esr"), "args": ["-headless", "-profile", str(profile)], "prefs": prefs}}
 
 
+def webkit_options(_profile):
+    """It has no headless mode, so it needs a display, such as that of xvfb-run."""
+    return {"webkitgtk:browserOptions": {"binary": str(next(Path("/usr/lib").glob("*/webkit2gtk-4.*/MiniBrowser"))), "args": ["--automation", "--geometry=1280x900"]}}
+
+
 class Browser:
     """Its profile is in `home`, and outlives `restart`. It trusts the `authority`, a PEM file. A phone is small, and has only touch."""
 
@@ -70,11 +81,12 @@ class Browser:
                 subprocess.run(["certutil", "-d", f"sql:{store}", *words], check=True)
         self.port = free_port()
         quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        self.driver = subprocess.Popen([DRIVER, f"--port={self.port}"], env={**ENV, "HOME": str(home)}, start_new_session=True, **quiet)
+        env = {**ENV, "HOME": str(home), **(WEBKIT_ENV if ENGINE == "webkit" else {})}
+        self.driver = subprocess.Popen([DRIVER, f"--port={self.port}"], env=env, start_new_session=True, **quiet)
         until("the driver listens", lambda: listens("127.0.0.1", self.port))
 
     def start(self):
-        options = (firefox_options if IS_FIREFOX else chromium_options)(self.profile)
+        options = {"chromium": chromium_options, "firefox": firefox_options, "webkit": webkit_options}[ENGINE](self.profile)
         if self.prefs:
             options["goog:chromeOptions"]["prefs"] = self.prefs
         if self.is_phone:
@@ -208,7 +220,7 @@ class Browser:
         self.call("/window", {"handle": tab})
 
     def screenshot(self, name):
-        if not SCREENSHOTS or IS_FIREFOX:
+        if not SCREENSHOTS or not IS_CHROMIUM:
             return
         for size, width, height in (("desktop", 1280, 720), ("phone", 390, 780)):
             self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=size == "phone")
@@ -311,7 +323,7 @@ class Case(unittest.TestCase):
 
     def browser(self, url, is_new=False, **options):
         """With `is_new` or `options`, the test gets a browser that no other test has used."""
-        if is_new or options or IS_FIREFOX:
+        if is_new or options or not IS_CHROMIUM:
             browser = self.closing(Browser(self.folder(), **options)).start()
         else:
             browser = self.enterContext(borrowed_browser())
