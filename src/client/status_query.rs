@@ -349,7 +349,7 @@ pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, Qu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{Refusal, RequestError};
+    use crate::domain::{RefusedRequest, RequestError};
 
     #[test]
     fn a_status_comes_back_from_a_server_that_answers_in_any_framing() {
@@ -382,7 +382,7 @@ mod tests {
     fn try_at(
         operator: &mut Operator,
         applied: u64,
-        error: Option<Refusal>,
+        error: Option<RefusedRequest>,
     ) -> (Option<Position>, String) {
         use std::io::{Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -71,7 +71,7 @@ pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
 pub use message::{Content, Frame, Kind, Message, MessageType, TeamType};
-pub(crate) use refusal::{Cause, ErrorReply, Refusal};
+pub(crate) use refusal::{Cause, ErrorReply, RefusedRequest};
 pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;

@@ -1,6 +1,6 @@
 //! A refusal with its typed cause. Programs act on the code and the [`Cause`]; the reason is only for people.
 //!
-//! [`RequestError`] and [`ErrorContent`] are released and cannot grow. So a server keeps the cause beside the error in a [`Refusal`],
+//! [`RequestError`] and [`ErrorContent`] are released and cannot grow. So a server keeps the cause beside the error in a [`RefusedRequest`],
 //! and sends an [`ErrorReply`].
 
 use std::fmt;
@@ -73,7 +73,7 @@ impl Cause {
 
 /// A refused request, at the server that refuses it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct RefusedRequest {
     pub(crate) error: RequestError,
     pub(crate) cause: Cause,
     /// For [`Cause::AccountElsewhere`]: the address of the account's site.
@@ -82,30 +82,30 @@ pub(crate) struct Refusal {
 
 impl RequestError {
     /// This error as a refusal with `cause`.
-    pub(crate) fn because(self, cause: Cause) -> Refusal {
-        Refusal { error: self, cause, site_url: None }
+    pub(crate) fn because(self, cause: Cause) -> RefusedRequest {
+        RefusedRequest { error: self, cause, site_url: None }
     }
 }
 
-impl From<RequestError> for Refusal {
+impl From<RequestError> for RefusedRequest {
     fn from(error: RequestError) -> Self {
         error.because(Cause::Other)
     }
 }
 
-impl From<&RequestError> for Refusal {
+impl From<&RequestError> for RefusedRequest {
     fn from(error: &RequestError) -> Self {
         error.clone().into()
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for RefusedRequest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.error.fmt(formatter)
     }
 }
 
-impl Refusal {
+impl RefusedRequest {
     /// The ERROR message, with this `code` and `reason`.
     pub(crate) fn in_words(&self, code: &str, reason: String, sender_id: &str) -> Message {
         let reply = ErrorReply {

@@ -3,7 +3,7 @@
 use strum::{EnumCount, IntoStaticStr};
 
 use super::message::{Kind, Message, MessageType};
-use super::refusal::Refusal;
+use super::refusal::RefusedRequest;
 
 /// Why a request was refused. Each variant has its own `content.code` and its own remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, EnumCount, IntoStaticStr)]
@@ -466,7 +466,7 @@ impl RequestError {
 
     /// The ERROR message for the other side, sent by `sender_id`.
     pub fn to_message(&self, sender_id: &str) -> Message {
-        Refusal::from(self).in_words(self.code(), self.to_string(), sender_id)
+        RefusedRequest::from(self).in_words(self.code(), self.to_string(), sender_id)
     }
 }
 

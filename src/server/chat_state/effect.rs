@@ -1,5 +1,6 @@
 //! What applying an entry has done, or why it was refused.
 
+use super::change::Change;
 use super::marks::FOLLOWED_MAX;
 use super::marks::chosen::SAVED_MAX;
 use super::marks::timers::{TIMER_BYTES_MAX, TIMERS_MAX};
@@ -9,8 +10,7 @@ use super::people::cards::PHOTO_BYTES_MAX;
 use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
-use crate::domain::content::Deletion;
-use crate::domain::{Cause, Index, Message, Refusal, RequestError};
+use crate::domain::{Cause, Index, Message, RefusedRequest, RequestError};
 use crate::input::quantity::size_text;
 
 /// The effect of an entry.
@@ -120,7 +120,7 @@ pub(crate) enum Denial {
 
 impl Denial {
     /// The refusal of the request `id`. Its `entry` only supplies names.
-    pub(crate) fn to_error(self, id: &str, entry: &Message) -> Refusal {
+    pub(crate) fn to_error(self, id: &str, entry: &Message) -> RefusedRequest {
         self.released_error(id, entry).because(self.cause())
     }
 
@@ -148,7 +148,10 @@ impl Denial {
     fn released_error(self, id: &str, entry: &Message) -> RequestError {
         use RequestError as E;
         let (message_id, room_id) = (id.to_string(), entry.room_id.clone());
-        let target = || entry.content.parse::<Deletion>().unwrap_or_default().target;
+        let target = || match Change::of(entry) {
+            Change::Delete(deletion) => deletion.target,
+            _ => String::new(),
+        };
         let limit = |reason| E::LimitReached { message_id: id.into(), reason };
         let no_change = |reason: &str| E::ChangeRefused {
             message_id: id.into(),

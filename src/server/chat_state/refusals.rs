@@ -2,7 +2,7 @@
 
 use super::Denial;
 use crate::domain::content::Role;
-use crate::domain::{Cause, Message, Refusal};
+use crate::domain::{Cause, Message, RefusedRequest};
 
 impl Denial {
     pub(super) const NO_MEMBER: Self =
@@ -58,7 +58,7 @@ impl Denial {
     }
 
     /// The refusal of the request `msg`.
-    pub(crate) fn of(self, msg: &Message) -> Refusal {
+    pub(crate) fn of(self, msg: &Message) -> RefusedRequest {
         self.to_error(&msg.message_id, msg)
     }
 }

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Kind, Message, NodeId, Refusal, RequestError, VectorClock};
+use crate::domain::{Kind, Message, NodeId, RefusedRequest, RequestError, VectorClock};
 use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
@@ -189,7 +189,12 @@ impl Core {
             }
             Err(Blocked::RefuseBecause(error, reason)) => {
                 conn.waiting = None;
-                return self.refuse_as(id, &Refusal::from(&error), [error.code(), &reason], step);
+                return self.refuse_as(
+                    id,
+                    &RefusedRequest::from(&error),
+                    [error.code(), &reason],
+                    step,
+                );
             }
             Err(Blocked::RefuseAs(error, words)) => {
                 conn.waiting = None;
@@ -226,7 +231,7 @@ impl Core {
     pub(crate) fn refuse(
         &mut self,
         conn: ConnId,
-        refusal: impl Into<Refusal>,
+        refusal: impl Into<RefusedRequest>,
         step: &Step,
     ) -> Flow {
         let refusal = refusal.into();
@@ -236,7 +241,7 @@ impl Core {
     fn refuse_as(
         &mut self,
         conn: ConnId,
-        refusal: &Refusal,
+        refusal: &RefusedRequest,
         [code, reason]: [&str; 2],
         step: &Step,
     ) -> Flow {

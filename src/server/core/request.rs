@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::domain::{Chat, Message, NodeId, Refusal, RequestError};
+use crate::domain::{Chat, Message, NodeId, RefusedRequest, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -78,7 +78,7 @@ pub(crate) enum Blocked {
     /// It has to wait for a specific answer, which resumes the connection, but no longer than the duration.
     WaitForAnswer(RequestError, Duration),
     /// It is refused.
-    Refuse(Refusal),
+    Refuse(RefusedRequest),
     /// It is refused, with a reason that the error cannot hold.
     RefuseBecause(RequestError, String),
     /// It is refused like the error, but with this code and reason: the released errors cannot grow.
@@ -91,8 +91,8 @@ impl From<RequestError> for Blocked {
     }
 }
 
-impl From<Refusal> for Blocked {
-    fn from(refusal: Refusal) -> Self {
+impl From<RefusedRequest> for Blocked {
+    fn from(refusal: RefusedRequest) -> Self {
         Self::Refuse(refusal)
     }
 }

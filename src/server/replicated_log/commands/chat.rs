@@ -8,7 +8,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, ChatText, Content, Kind, Message, Refusal, RequestError};
+use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
 use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
@@ -47,7 +47,7 @@ impl LogEngine {
     }
 
     /// Refuses `msg`, which has a quotation, unless all servers can store that.
-    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), Refusal> {
+    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), RefusedRequest> {
         if self.takes_quotations() {
             return Ok(());
         }
@@ -128,7 +128,7 @@ fn has_stored_key(
     log: &LogReplica,
     msg: &Message,
     step: &Step,
-) -> Result<bool, Refusal> {
+) -> Result<bool, RefusedRequest> {
     if KeyedId::parse(&msg.message_id).is_none() {
         return Ok(false);
     }

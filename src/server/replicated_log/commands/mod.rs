@@ -16,7 +16,7 @@ use super::{LogEngine, queries};
 use crate::domain::content::{Release, Role};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Cause, Kind, Message, Refusal, RequestError};
+use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
@@ -244,7 +244,7 @@ pub(super) fn must_all_run(
     storage: &ReplicatedStorage,
     log: &LogReplica,
     msg: &Message,
-) -> Result<(), Refusal> {
+) -> Result<(), RefusedRequest> {
     let is_in_use = since <= STORE_SINCE && storage.now.has_rules(V0_3);
     let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
         return Ok(());
@@ -258,7 +258,7 @@ pub(super) fn must_all_run(
 pub(super) fn must_have_account(
     storage: &ReplicatedStorage,
     request: Request,
-) -> Result<(), Refusal> {
+) -> Result<(), RefusedRequest> {
     if storage.is_logged_in(request.session, request.user) {
         return Ok(());
     }

@@ -6,7 +6,7 @@ use crate::domain::content::ClientJoin;
 use crate::domain::content::login::Passwords;
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::{Message, Refusal, RequestError, Token, TokenId};
+use crate::domain::{Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -74,7 +74,7 @@ pub(super) fn passwords_of<'a>(
     msg: &Message,
     join: &'a ClientJoin,
     is_invited: bool,
-) -> Result<(&'a str, Option<&'a str>), Refusal> {
+) -> Result<(&'a str, Option<&'a str>), RefusedRequest> {
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
     if let Some(fault) = chosen.and_then(password_fault) {

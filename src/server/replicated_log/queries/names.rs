@@ -7,7 +7,7 @@ use crate::domain::content::bots::Moment;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Refusal, RequestError};
+use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::is_used;
@@ -166,7 +166,7 @@ pub(crate) fn must_be_no_title(
     core: &Core,
     Request { session, msg, .. }: Request,
     room_id: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), RefusedRequest> {
     if exists(engine, core, room_id) {
         return Ok(());
     }

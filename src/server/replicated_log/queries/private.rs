@@ -20,7 +20,7 @@ use super::replay::OrderedReplay;
 use super::{LogEngine, Request};
 use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Index, Refusal};
+use crate::domain::{Index, RefusedRequest};
 use crate::network::ConnId;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
@@ -80,7 +80,7 @@ impl LogEngine {
     }
 
     /// Refuses `request` unless its client is in the room and may read it, may visit it, or has a part in the conversation.
-    pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), Refusal> {
+    pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), RefusedRequest> {
         let Request { session, user, msg, .. } = request;
         if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user)
             || self.may_visit(core, session, &msg.room_id)

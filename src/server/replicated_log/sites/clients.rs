@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Answer, Handler, LogEngine, PLAIN};
 use crate::domain::content::sites::Waiting;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Cause, Kind, Message, Refusal, RequestError};
+use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Notice, Stamp};
 use crate::server::chat_state::{Decoded, Effect};
@@ -155,5 +155,5 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
     let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
-    Err(Refusal { error, cause: Cause::AccountElsewhere, site_url }.into())
+    Err(RefusedRequest { error, cause: Cause::AccountElsewhere, site_url }.into())
 }
