@@ -65,7 +65,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
             if let Some(why) =
                 engine.storage.join_tokens.why_no_enrolment(engine.storage.now, token, attempt)
             {
-                core.refuse(*conn, &refusal(entry, why), step);
+                core.refuse(*conn, refusal(entry, why), step);
                 return;
             }
             // A new site lacks the chat's values. With a flag that these override, it would delete what the chat keeps.

@@ -252,7 +252,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let Answer { conn, entry, applied } = answer;
     if applied.refusal().is_some() {
         let reason = "the settings were changed meanwhile; look at them, and repeat the command";
-        core.refuse(*conn, &refusal(entry, reason.into()), step);
+        core.refuse(*conn, refusal(entry, reason.into()), step);
         return;
     }
     let msg = Message::of(Kind::Settings, core.server_id.as_str()).with_id(&entry.message_id);
