@@ -13,7 +13,9 @@ use super::output::{json_line, say, show};
 use super::render::columns;
 use crate::config::ServerSettings;
 use crate::domain::NodeId;
-use crate::domain::content::settings::{NONE, Report, Row, Source, Text, is_secret};
+use crate::domain::content::settings::{
+    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
+};
 use crate::error::StartError;
 use crate::explain::settings::{moved_retentions, waiting};
 use crate::input::keyword;
@@ -131,6 +133,12 @@ fn secret_in(name: &str, path: &str) -> Result<String, String> {
     }
 }
 
+/// Whether `typed` is no path of a file with a secret, but a word such as `off`.
+fn turns_secret_off(typed: &str) -> bool {
+    let word = keyword(typed);
+    word == NONE || WORDS_FOR_NONE.contains(&&*word) && !std::path::Path::new(typed).exists()
+}
+
 /// The names and values in `words`. A secret is read from the file that its value names.
 fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
     let (mut words, mut wanted) = (words.iter().map(String::as_str), Wanted::new());
@@ -140,7 +148,9 @@ fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
         let name = name_of(name, known)?;
         let refuse = |problem: &str| StartError::Usage(format!("{name} {problem}"));
         let mut text = value.ok_or_else(|| refuse("needs a value"))?.to_string();
-        if is_secret(&name) && keyword(&text) != NONE {
+        if is_secret(&name) && turns_secret_off(&text) {
+            text = NONE.into();
+        } else if is_secret(&name) {
             // The error does not quote the path, which may be the secret itself.
             text = secret_in(&name, &text)
                 .map_err(|error| refuse(&format!("takes a file with the secret: {error}")))?;

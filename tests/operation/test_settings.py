@@ -100,6 +100,13 @@ class Settings(MachineCase):
                 self.assertEqual([reason in said, SECRET in said], [True, False], said)
         self.assertNotIn("setting", only.operate("audit").stdout)
 
+    def test_off_and_no_turn_a_setting_off(self):
+        (only,) = self.found(self.machines(1))
+        for word in ("off", " No "):
+            for name, value in [("smtp-server", "none"), ("smtp-password-file", "none"), ("chat-url", "none"), ("backup-to", "none"), ("retain", "everything")]:
+                said = only.operate("settings", "set", f"{name}={word}", "--format", "json").stdout
+                self.assertEqual(json.loads(said)["value"], value, name)
+
     def test_logins_and_the_name_change_without_a_restart(self):
         cluster, mock = self.cluster(["127.0.0.1"], has_key=True), self.closing(Mock(self.folder()))
         (server,) = cluster.servers

@@ -9,6 +9,8 @@ use crate::domain::{ClusterId, Index, NodeId};
 
 /// The value that turns a setting off, whatever a machine has.
 pub(crate) const NONE: &str = "none";
+/// What an operator may type for it.
+pub(crate) const WORDS_FOR_NONE: [&str; 4] = [NONE, "off", "no", "false"];
 /// The settings that name a place outside the data folder.
 pub(crate) const PLACES: [&str; 2] = ["files-at", "backup-to"];
 /// Those that delete messages.

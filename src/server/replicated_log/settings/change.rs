@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::{Rules, choices, cluster_of, consequences, follow, keepers, report, values_of};
 use crate::domain::content::resolve::{Prefer, Sought};
+use crate::domain::content::settings::WORDS_FOR_NONE;
 use crate::domain::content::settings::{
     Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
     is_of_one_chat, is_of_provider, is_of_stores, is_secret,
@@ -134,12 +135,14 @@ fn choose(
     let now_ms = engine.clocks.corrected(request.step).wall_ms;
     let mut chosen = Choices::new();
     for (name, typed) in &asked.values {
-        if rows.iter().all(|it| it[0] != *name) {
+        let Some([_, _, default]) = rows.iter().find(|[known, ..]| known == name) else {
             return Err(format!(
                 "the chat has no setting {name:?}; roundtable settings lists them"
             ));
-        }
-        let text = typed.as_ref().map(|Text(typed)| match &**name {
+        };
+        let typed =
+            typed.as_ref().map(|Text(typed)| turned_off(name, default, typed).unwrap_or(typed));
+        let text = typed.map(|typed| match &**name {
             "retain-room" => tidy(core, name, &with_ids(engine, core, request, typed, doubts)?),
             _ => tidy(core, name, typed),
         });
@@ -150,6 +153,14 @@ fn choose(
         chosen.insert(name.clone(), Choice { stamp, text, of });
     }
     Ok(chosen)
+}
+
+/// The value that turns the setting `name` off, if `typed` asks for that, and the setting is off by `default`.
+fn turned_off<'a>(name: &str, default: &'a str, typed: &str) -> Option<&'a str> {
+    let is_off_by_default = default == NONE || ["retain", "registration"].contains(&name);
+    // A secret arrives as the text of its file.
+    let asks = !is_secret(name) && WORDS_FOR_NONE.contains(&&*keyword(typed));
+    (is_off_by_default && asks).then_some(default)
 }
 
 /// The value `typed` in its usual spelling.
