@@ -61,7 +61,7 @@ fn a_kick_is_still_checked_and_a_create_has_no_members() {
     assert!(append(&mut state, ("KICK", "bob", "k"), unreadable()).refusal().is_some());
     let create = Message::of(Kind::Create, "bob").with_id("n").in_room("plans");
     let (seq, session) = (Some(state.applied() + 1), Some("s".into()));
-    let create = Message { seq, session, ..create.with_content(&unreadable()) };
+    let create = Message { session, seq, ..create.with_content(&unreadable()) };
     assert_eq!(state.apply_entry(&create.into()), Effect::Noted);
     assert!(state.rooms.is_private("plans") && state.may_read("s", "plans"));
 }
