@@ -40,6 +40,10 @@ pub(crate) enum Command {
     /// Add this machine to a chat, and wait until it votes
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Join(Box<super::setup::JoinArgs>),
+    /// Bring the chat back on this machine after most others are lost
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    #[command(after_help = super::setup::RECOVER_EXAMPLES)]
+    Recover(super::setup::RecoverArgs),
     /// Run one server of a cluster
     #[command(after_help = examples::SERVER_EXAMPLES)]
     Server(Box<ServerSettings>),

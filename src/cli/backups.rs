@@ -163,6 +163,17 @@ fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartE
     Ok(())
 }
 
+/// Takes over what the chat `original` has owned, if there is anything.
+#[cfg(feature = "tls")]
+pub(super) fn take_over_all(original: ClusterId, connect: &ConnectArgs) -> Result<(), StartError> {
+    let (plan, _) = super::consequences::take_over::plan(Some(original), connect)?;
+    if plan.is_blocked() {
+        Ok(())
+    } else {
+        order_all(connect, Task::TakeOver { from: Some(original) })
+    }
+}
+
 /// Gives `task` to each server of the cluster. It succeeds if one has done it, and none has failed.
 fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
     let mut servers = Servers::find(connect)?;

@@ -79,6 +79,12 @@ impl Plan {
         Self { obstacle: Some(obstacle), ..Self::default() }
     }
 
+    /// Whether the command would do nothing.
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    pub(super) fn is_blocked(&self) -> bool {
+        self.obstacle.is_some()
+    }
+
     pub(super) fn lose(&mut self, loss: String) {
         if !self.losses.contains(&loss) {
             self.losses.push(loss);

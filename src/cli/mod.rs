@@ -251,6 +251,8 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Join(args) => setup::join(&args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        Command::Recover(args) => setup::recover(&args),
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Certificates(args) => certificates::run(&args),
         #[cfg(feature = "replicated-log")]
         Command::Settings(args) => settings::run(&args),

@@ -89,7 +89,9 @@ pub(crate) struct ExportOptions {
 }
 
 pub(super) fn run(args: &RestoreArgs, options: &SourceOptions) -> Result<Outcome, StartError> {
-    let Restored { node_id, verified, .. } = restore(args, options, None, |_, _| Ok(()))?;
+    let restored = restore(args, options, None, |_, _| Ok(()))?;
+    restored.announce(&args.to);
+    let Restored { node_id, verified, .. } = restored;
     if let Some(cluster_id) = verified.cluster_id {
         say!(
             "stop all servers of the old cluster; start the others with empty data folders, and add them: roundtable member add"
@@ -106,6 +108,14 @@ pub(super) struct Restored {
     pub(super) cluster: String,
     pub(super) design: String,
     pub(super) of_machine: Values,
+}
+
+impl Restored {
+    /// Says what `folder` now has.
+    pub(super) fn announce(&self, folder: &Path) {
+        say!("{} is a new data folder of {}", folder.display(), self.node_id);
+        say_last(&self.verified);
+    }
 }
 
 /// Makes the new data folder. It belongs to the `server` with this id and key, or else to the one that made the backup.
@@ -142,8 +152,6 @@ pub(super) fn restore(
         Ok(())
     };
     copy_files().map_err(|error| undo.after(&error))?;
-    say!("{} is a new data folder of {}", args.to.display(), restored.node_id);
-    say_last(&restored.verified);
     Ok(restored)
 }
 

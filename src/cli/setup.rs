@@ -39,10 +39,12 @@ use crate::storage::verify;
 use crate::visible::visible;
 
 mod changes;
+mod copies;
 mod installation;
 mod machine;
 mod places;
 mod reach;
+mod recover;
 mod service;
 mod site;
 mod trust;
@@ -50,6 +52,8 @@ mod voters;
 
 use installation::Installation;
 use machine::MachineArgs;
+pub(super) use recover::recover;
+pub(crate) use recover::{RECOVER_EXAMPLES, RecoverArgs};
 
 /// How long a step may go without success. Catching up has no limit while the server is connected.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -170,7 +174,7 @@ fn restore_into(
         let refusal = StartError::Data { path: install.data(), problem, source: None };
         return install.get("recover").map(|_| changes::Waiting::default()).ok_or(refusal);
     }
-    service::prepare_data(install)?;
+    service::prepare_data(install, &install.data())?;
     let what = RestoreArgs {
         from: from.into(),
         to: install.data(),
@@ -185,6 +189,7 @@ fn restore_into(
     let restored = restore(&what, &options, Some((install.id()?, key)), |state, of_machine| {
         trust::follow_restored_domain(install, &args.machine, state, of_machine)
     })?;
+    restored.announce(&what.to);
     install.set("cluster", &restored.cluster);
     install.set("design", &restored.design);
     let original = restored.verified.cluster_id.unwrap_or_default();
@@ -337,9 +342,9 @@ fn start(install: &Installation, key: &Key) -> Result<Servers, StartError> {
     Ok(own)
 }
 
-/// Waits until the server takes clients. Then replaces the settings that only its first start needs.
-fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), StartError> {
-    let status = patiently(|| {
+/// Waits until the server takes clients.
+fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
+    patiently(|| {
         let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
         if let Some((Cause::Removed, reason)) = status.obstacle()
             && status.leader.is_none()
@@ -350,7 +355,12 @@ fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), St
             Some(reason) => Err(not_yet(format!("the server takes no clients: {reason}"))),
             None => Ok(status),
         }
-    })?;
+    })
+}
+
+/// Waits until the server takes clients. Then replaces the settings that only its first start needs.
+fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), StartError> {
+    let status = await_clients(own)?;
     install.unset("recover");
     install.set("bootstrap-expect", FOUNDERS);
     install.set_peers(&status);

@@ -38,6 +38,27 @@ impl Flags {
     }
 }
 
+/// Where a machine keeps its backups, and how it reaches the object store. `of_machine` returns its flags, which the `chat` overrides.
+#[cfg(feature = "tls")]
+pub(crate) fn backup_settings(
+    of_machine: impl Fn(&str) -> Option<String>,
+    chat: &Values,
+) -> Result<StoreSettings, String> {
+    let command = Flags::command();
+    let names = command.get_arguments().filter_map(Arg::get_long);
+    let names = names.filter(|name| !is_of_provider(name) && *name != "files-at");
+    let texts = names.filter_map(|name| match chat.get(name) {
+        Some(_) if is_secret(name) => None,
+        Some(text) => Some((name, text.0.clone())),
+        None => Some((name, of_machine(name)?)),
+    });
+    let texts: Vec<_> = texts.collect();
+    let mut stores = Flags::of(texts.iter().map(|(name, text)| (*name, &**text)))?.stores;
+    stores.bucket.credentials_of_chat =
+        chat.get("s3-credentials").filter(|text| text.0 != NONE).cloned();
+    Ok(stores)
+}
+
 /// The settings with which a server has started.
 pub(crate) struct Started {
     rows: Vec<[String; 3]>,

@@ -68,7 +68,8 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
             heard.map_or("no heartbeat yet".into(), |ms| format!("last heartbeat {}", ago(ms)));
         let dead = views.iter().filter(|(_, server)| server.state == Liveness::Dead);
         let dead_for: Vec<&NodeId> = dead.map(|(by, _)| *by).collect();
-        let replace = said.iter().any(|it| it.order.is_some()).then(|| format!(
+        // Both need a majority.
+        let replace = said.iter().any(|status| status.order.is_some() && status.leader.is_some()).then(|| format!(
             " If it is gone for good, let a new machine join with --replace {id}, or run: roundtable member remove {id}"
         ));
         let replace = replace.unwrap_or_default();

@@ -130,7 +130,8 @@ fn two_of_three_have_lost_their_logs() {
     let lost = "Nobody can write: of 3 voters only n2 still has the log, which is no majority.";
     assert_eq!(found.what, lost);
     let remedy = found.remedy.as_ref().unwrap();
-    assert!(remedy.contains("start n2 with --recover 00000000000000c1"), "{remedy}");
+    assert!(remedy.contains("but n2, and run on its machine: roundtable recover"), "{remedy}");
+    assert!(remedy.ends_with("roundtable server --recover 00000000000000c1"), "{remedy}");
 }
 
 #[test]
@@ -145,7 +146,7 @@ fn a_wiped_voter_does_not_hide_the_missing_one() {
     assert!(found.what.ends_with("keeps n3 from voting), 2 are needed; missing: n1."), "{found:?}");
     let remedy = found.remedy.as_ref().unwrap();
     assert!(
-        remedy.starts_with("Restart n1") && remedy.contains("start n2 with --recover"),
+        remedy.starts_with("Restart n1") && remedy.contains("stop all servers but n2"),
         "{remedy}"
     );
 }
@@ -163,10 +164,12 @@ fn no_majority() {
         findings[0].remedy.as_deref(),
         Some(
             "Restart 1 of n2 and n3 with their data folders, or repair the network to them. If their disks are lost for good, \
-             stop all servers and start n1 with --recover 00000000000000c1."
+             stop all servers but n1, and run on its machine: roundtable recover (add the --dir of init or join, if there was one). \
+             If you start n1 by hand, restart it with the same flags as: roundtable server --recover 00000000000000c1"
         )
     );
     assert_eq!(findings.len(), 3);
+    assert_eq!(findings[1].remedy.as_deref(), Some("Restart n2 with its data folder."));
 }
 
 #[test]
@@ -181,7 +184,7 @@ fn the_best_survivor_has_the_last_entry_of_the_latest_term() {
         status
     });
     let remedy = diagnose(&answers(said.into())).remove(0).remedy.unwrap();
-    assert!(remedy.contains("start n2 with --recover"), "{remedy}");
+    assert!(remedy.contains("stop all servers but n2"), "{remedy}");
 }
 
 #[test]

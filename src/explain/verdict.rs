@@ -195,13 +195,21 @@ fn most_have_lost_their_logs(
         said.iter().filter(|status| with_log.contains(&&status.node)).copied().collect();
     let recover = best(&able).map(|(node, cluster_id)| {
         format!(
-            "If the others have older folders or backups, put these back. Otherwise stop all servers, start {node} with --recover \
-             {cluster_id}, and add the others with empty data folders."
+            "If the others have older folders or backups, put these back. Otherwise {}",
+            how_to_recover(node, cluster_id)
         )
     });
     Finding::trouble(
         what,
         recover.unwrap_or_else(|| "Put the data folders of the others back.".into()),
+    )
+}
+
+/// Continues a sentence. `node` has the best log of the lost cluster `cluster_id`.
+fn how_to_recover(node: &NodeId, cluster_id: &ClusterId) -> String {
+    format!(
+        "stop all servers but {node}, and run on its machine: roundtable recover (add the --dir of init or join, if there was one). \
+         If you start {node} by hand, restart it with the same flags as: roundtable server --recover {cluster_id}"
     )
 }
 
@@ -240,7 +248,8 @@ fn nobody_writes(
     };
     if let Some((node, cluster_id)) = best(said) {
         remedy = format!(
-            "{remedy} If their disks are lost for good, stop all servers and start {node} with --recover {cluster_id}."
+            "{remedy} If their disks are lost for good, {}",
+            how_to_recover(node, cluster_id)
         );
     }
     let what = format!(

@@ -37,6 +37,14 @@ pub struct ConnectArgs {
 }
 
 impl ConnectArgs {
+    /// The options of an operator who gives only `--connect` and `--key-file`.
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    pub(crate) fn to(connect: Vec<String>, key_file: PathBuf) -> Self {
+        let cluster = config::CLUSTER.parse().expect("the default name is valid");
+        let discovery_port = config::DISCOVERY_PORT;
+        Self { connect, cluster, discovery_port, tls: None, key_file: Some(key_file) }
+    }
+
     /// The addresses given by `--connect`. If there are none, the client must discover a server.
     pub fn addresses(&self) -> Result<Vec<String>, StartError> {
         listed_addresses("--connect", &self.connect, SERVER_PORT)

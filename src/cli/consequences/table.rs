@@ -56,6 +56,9 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         // `init --restore` refuses a folder with data, and `join --replace` a server that runs.
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Init(_) | Command::Join(_) => OF_SETTINGS,
+        // It makes its plan itself, from the copies that it finds.
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        Command::Recover(_) => Ok(None),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Certificates(args) => of_certificates(args),
         #[cfg(feature = "sites")]

@@ -48,7 +48,7 @@ pub(in crate::cli) fn waiting_settings(statuses: &[ClusterStatus], original: Clu
 
 /// What the servers know about the chat that is taken over.
 #[derive(Clone, Copy)]
-pub(super) enum Evidence {
+pub(in crate::cli) enum Evidence {
     IsGone,
     Unknown,
     /// It has made a backup since the restore.
@@ -56,7 +56,7 @@ pub(super) enum Evidence {
 }
 
 /// Returns the plan, and what is known about `chat`.
-pub(super) fn plan(
+pub(in crate::cli) fn plan(
     chat: Option<ClusterId>,
     connect: &ConnectArgs,
 ) -> Result<(Plan, Evidence), StartError> {

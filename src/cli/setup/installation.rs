@@ -224,11 +224,15 @@ impl Installation {
         }
     }
 
+    pub(super) fn peers(&self) -> Vec<String> {
+        let known = self.get("peers").unwrap_or_default();
+        serde_json::from_str(&known)
+            .unwrap_or_else(|_| known.split_terminator(',').map(String::from).collect())
+    }
+
     /// Adds the other servers in `status` to the peers. So of any two servers, the later one finds the earlier one after a restart.
     pub(super) fn set_peers(&mut self, status: &ClusterStatus) {
-        let known = self.get("peers").unwrap_or_default();
-        let mut peers: Vec<String> = serde_json::from_str(&known)
-            .unwrap_or_else(|_| known.split_terminator(',').map(String::from).collect());
+        let mut peers = self.peers();
         for server in &status.servers {
             if self.id().is_ok_and(|own| own != server.id)
                 && !peers.iter().any(|it| *it == *server.address)

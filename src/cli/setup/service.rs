@@ -54,9 +54,9 @@ fn create_folder(path: &Path) -> Result<(), StartError> {
     run(Command::new("install").args(["-d", "-m", "700", "-o", NAME, "-g", NAME]).arg(path))
 }
 
-/// Makes sure that what root restores into the data folder belongs to the service.
-pub(super) fn prepare_data(install: &Installation) -> Result<(), StartError> {
-    if install.is_package { create_folder(&install.data()) } else { Ok(()) }
+/// Makes sure that what root restores into `folder` belongs to the service.
+pub(super) fn prepare_data(install: &Installation, folder: &Path) -> Result<(), StartError> {
+    if install.is_package { create_folder(folder) } else { Ok(()) }
 }
 
 /// Starts the server unless it runs, and waits until it `answers`.
@@ -86,6 +86,12 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
     };
     let known = fs::metadata(&log_path).map_or(0, |it| it.len() as usize);
     let mut server = spawn().map_err(&failed)?;
+    let (pid_path, pid) = (install.folder.join("server.pid"), server.id());
+    let note_pid = || fs::write(&pid_path, format!("{pid}\n")).map_err(unusable(&pid_path));
+    // A later command must be able to stop the server, also if this one is killed while it waits.
+    if running_pid(install).is_none() {
+        note_pid()?;
+    }
     while !answers() {
         if server.try_wait().map_err(&failed)?.is_some() {
             let log = fs::read_to_string(&log_path).unwrap_or_default();
@@ -95,8 +101,15 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
         }
         std::thread::sleep(LOOK);
     }
-    let pid_path = install.folder.join("server.pid");
-    fs::write(&pid_path, format!("{}\n", server.id())).map_err(unusable(&pid_path))
+    note_pid()
+}
+
+/// The process in `server.pid`, if that is the server of `install`. After a reboot, another program may have its number.
+fn running_pid(install: &Installation) -> Option<Pid> {
+    let pid = fs::read_to_string(install.folder.join("server.pid")).ok()?;
+    let ending = format!("server\0--config\0{}\0", install.settings_file().display());
+    let command = fs::read(format!("/proc/{}/cmdline", pid.trim())).ok()?;
+    Pid::from_raw(pid.trim().parse().ok().filter(|_| command.ends_with(ending.as_bytes()))?)
 }
 
 /// Why a server has ended, from the `log` of its last start. A wrong setting takes several lines.
@@ -115,14 +128,8 @@ pub(super) fn stop(install: &Installation) -> Result<(), StartError> {
     if install.is_package {
         return run(Command::new("systemctl").args(["stop", NAME]));
     }
-    let pid = fs::read_to_string(install.folder.join("server.pid")).unwrap_or_default();
-    // After a reboot, another program may have that number.
-    let ending = format!("server\0--config\0{}\0", install.settings_file().display());
-    let runs = || {
-        fs::read(format!("/proc/{}/cmdline", pid.trim()))
-            .is_ok_and(|it| it.ends_with(ending.as_bytes()))
-    };
-    if let Some(pid) = pid.trim().parse().ok().filter(|_| runs()).and_then(Pid::from_raw) {
+    let runs = || running_pid(install).is_some();
+    if let Some(pid) = running_pid(install) {
         kill_process(pid, Signal::TERM).map_err(|it| unusable(&install.folder)(it.into()))?;
         super::patiently(|| {
             if runs() { Err(super::not_yet("the server does not stop".into())) } else { Ok(()) }
@@ -130,7 +137,7 @@ pub(super) fn stop(install: &Installation) -> Result<(), StartError> {
     }
     if std::net::TcpStream::connect(install.local_address()).is_ok() {
         return Err(StartError::Other(
-            "the new flags need a restart; stop the server, and repeat this command".into(),
+            "this command must restart the server, which was started by hand; stop it, and repeat this command".into(),
         ));
     }
     Ok(())

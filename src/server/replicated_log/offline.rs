@@ -194,6 +194,8 @@ pub struct OfflineLog {
     /// The state in the snapshot.
     state: ReplicatedStorage,
     entries: Vec<Entry>,
+    /// The term of the last entry in the folder.
+    last_term: u64,
 }
 
 impl OfflineLog {
@@ -236,7 +238,8 @@ impl OfflineLog {
             let next = state.applied() + 1 + entries.len() as Index;
             let part = node.log().between(next, node.last(), usize::MAX);
             if part.is_empty() {
-                return Ok(Self { snapshot: snapshot.cloned(), state, entries });
+                let last_term = node.log().last_term().map_or(0, |term| term.counter);
+                return Ok(Self { snapshot: snapshot.cloned(), state, entries, last_term });
             }
             entries.extend(part);
         }
@@ -258,6 +261,11 @@ impl OfflineLog {
             *entry = Message { seq, term, timestamp, ..Message::of(Kind::Noop, "") }.into();
         }
         Ok(self)
+    }
+
+    #[cfg_attr(not(feature = "tls"), allow(dead_code))]
+    pub(crate) fn last_term(&self) -> u64 {
+        self.last_term
     }
 
     /// The index of the last entry.

@@ -1,0 +1,239 @@
+//! `roundtable recover`: the way back from a lost majority, on a machine that has survived.
+//!
+//! ```text
+//!   no majority? ─▶ newest copy ─▶ consent ─▶ stop ─▶ restore beside data/ ─▶ keep data/ ─▶ set --recover ─▶ new data/
+//!                └▶ a majority with --recover set ─────────────────────────────────────▶ start ─▶ take over ─▶ tokens ─▶ unset
+//! ```
+//!
+//! Promise: the command deletes no copy of the chat, and can be killed and repeated at any point. Until the new folder is in place, a repeat
+//! begins again, with the kept folder as a copy. From then on, the setting `recover` says that only the last steps remain.
+//!
+//! The recovered chat has a new cluster id, so its servers refuse an old machine that returns.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use clap::Args;
+
+use super::copies::{self, ChatCopy};
+use super::installation::unusable;
+use super::{Installation, LOOK, await_clients, conclude, invite_servers, own_server, places};
+use super::{service, settle, start};
+use crate::cli::Outcome;
+use crate::cli::args::ConnectArgs;
+use crate::cli::backups::take_over_all;
+use crate::cli::connect::Servers;
+use crate::cli::consequences::{Consent, Plan};
+use crate::cli::explain::ask_everyone;
+use crate::cli::output::say;
+use crate::cli::restore::{RestoreArgs, restore};
+use crate::domain::content::{ClusterStatus, Liveness};
+use crate::domain::{ClusterId, Key, NodeId};
+use crate::error::StartError;
+use crate::storage::files::if_present;
+
+/// How long the servers get to form a majority. A running server dials a lost one every two seconds.
+const SEARCH: Duration = Duration::from_secs(6);
+
+pub(crate) const RECOVER_EXAMPLES: &str = "\
+Run this on a machine that has survived, when most others are lost for good.
+It restores the newest of this machine's data folder and the backups, and keeps the old folder.
+
+Examples:
+  roundtable recover
+  roundtable recover --dir chat --dry-run";
+
+/// The options of `roundtable recover`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct RecoverArgs {
+    /// The folder that `init` or `join` was given [default: use the package]
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// Also consider this backup location, backup or data folder; may be repeated
+    #[arg(long, value_name = "PLACE")]
+    from: Vec<PathBuf>,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError> {
+    let (mut install, key) = open(args.dir.as_deref())?;
+    let own = own_server(&install, &key)?;
+    let answers = search_majority(&install, &own);
+    let working = answers.iter().find(|status| hears_majority(status));
+    if let Some(working) = working {
+        let is_own = install.id().is_ok_and(|id| id == working.node);
+        let unfinished = install.get("recover").and_then(|id| id.parse().ok()).filter(|_| is_own);
+        let original = unfinished.ok_or_else(|| refusal_for_majority(working, is_own))?;
+        let mut plan = Plan::default();
+        plan.note("An earlier recovery has restored the chat. Its last steps remain.".into());
+        return plan.carry_out(args.consent, &own, || finish(&mut install, &key, original));
+    }
+    let newest = copies::newest(&install, &key, &args.from)?;
+    let id = install.id()?;
+    answers
+        .iter()
+        .filter(|status| status.node != id)
+        .try_for_each(|other| must_be_stopped(other, &newest))?;
+    plan_for(&newest).carry_out(args.consent, &own, || {
+        replace_data(&mut install, &key, &newest)?;
+        finish(&mut install, &key, newest.cluster)
+    })
+}
+
+fn open(dir: Option<&Path>) -> Result<(Installation, Key), StartError> {
+    let not_set_up = || {
+        StartError::Usage(
+            "this machine is not set up, so it has nothing to recover; to start from a backup, run: roundtable init --restore PLACE --key-file FILE".into(),
+        )
+    };
+    if dir.is_some_and(|dir| !dir.exists()) {
+        return Err(not_set_up());
+    }
+    let install = Installation::open(dir)?;
+    let key = install.key()?.filter(|_| !install.is_new()).ok_or_else(not_set_up)?;
+    Ok((install, key))
+}
+
+/// The statuses of the servers that answer, once they have a majority or the time is over.
+///
+/// Starts this machine's server. The others may be running at addresses that this machine does not know, and then they dial it.
+fn search_majority(install: &Installation, own: &Servers) -> Vec<ClusterStatus> {
+    let ask = |addresses| -> Vec<ClusterStatus> {
+        let answers = ask_everyone(addresses, own.tls.as_ref());
+        answers.into_iter().filter_map(|answer| answer.status.ok()).collect()
+    };
+    say!("Looking for a majority of the servers.");
+    if install.has_data()
+        && let Err(error) = service::start(install, || !ask(own.addresses.clone()).is_empty())
+    {
+        say!("This machine's server does not start: {error}");
+    }
+    let deadline = Instant::now() + SEARCH;
+    loop {
+        let answers = ask([own.addresses.clone(), install.peers()].concat());
+        // A server that has just died still counts as alive for a moment, so only answers end the search early.
+        let has_answered = |status: &ClusterStatus, id: &NodeId| {
+            answers.iter().any(|other| other.node == *id && other.cluster_id == status.cluster_id)
+        };
+        let is_certain = |status: &ClusterStatus| {
+            hears_majority(status) && is_majority(status, |id| has_answered(status, id))
+        };
+        if answers.iter().any(is_certain) || Instant::now() >= deadline {
+            return answers;
+        }
+        std::thread::sleep(LOOK);
+    }
+}
+
+/// Whether the voters that are `present` and have their log are a majority, by what `status` knows.
+fn is_majority(status: &ClusterStatus, present: impl Fn(&NodeId) -> bool) -> bool {
+    status.order.as_ref().is_some_and(|order| {
+        let able = order.voters.iter().filter(|id| present(id) && !order.wiped.contains(id));
+        able.count() > order.voters.len() / 2
+    })
+}
+
+fn hears_majority(status: &ClusterStatus) -> bool {
+    is_majority(status, |id| {
+        *id == status.node
+            || status
+                .servers
+                .iter()
+                .any(|server| server.id == *id && server.state == Liveness::Alive)
+    })
+}
+
+fn refusal_for_majority(working: &ClusterStatus, is_own: bool) -> StartError {
+    let remedy = if is_own {
+        "To replace a lost machine, get a token with: roundtable invite --server"
+    } else {
+        "To make this machine a member again, stop its server, move its data folder away, and run roundtable join with a new token"
+    };
+    StartError::Other(format!(
+        "{} has a majority of the servers, so there is nothing to recover. {remedy}",
+        working.node
+    ))
+}
+
+/// Refuses the recovery while `other` runs with a log of the lost cluster.
+fn must_be_stopped(other: &ClusterStatus, newest: &ChatCopy) -> Result<(), StartError> {
+    let is_old = other.cluster_id == Some(newest.cluster);
+    let Some(order) = other.order.as_ref().filter(|_| is_old) else { return Ok(()) };
+    let remedy = if (order.last_term, order.last) > newest.end {
+        "has more of the chat than this machine; stop this machine's server, and run roundtable recover there"
+    } else {
+        "still runs with the old data; stop its server, and repeat this command"
+    };
+    Err(StartError::Other(format!("nothing was changed: {} {remedy}", other.node)))
+}
+
+fn plan_for(newest: &ChatCopy) -> Plan {
+    let mut plan = Plan::default();
+    plan.lose(format!(
+        "The chat goes on from its copy of {}. Later messages and changes of accounts, which only the lost servers had, are gone.",
+        newest.time()
+    ));
+    plan.note(
+        "This machine takes over the chat's backups, bucket, certificates and mail, and refuses the data folders of the other machines. Go on only if these are lost for good.".into(),
+    );
+    plan
+}
+
+/// Restores `copy` as the data folder, and keeps the former one beside it.
+fn replace_data(install: &mut Installation, key: &Key, copy: &ChatCopy) -> Result<(), StartError> {
+    let (data, unfinished) = (install.data(), copies::beside(install, "unfinished"));
+    service::stop(install)?;
+    if_present(fs::remove_dir_all(&unfinished)).map_err(unusable(&unfinished))?;
+    service::prepare_data(install, &unfinished)?;
+    let what = RestoreArgs {
+        from: copy.path.clone(),
+        to: unfinished.clone(),
+        until_ms: None,
+        skip: Vec::new(),
+        key_file: Some(install.key_file()),
+    };
+    restore(&what, &copy.options, Some((install.id()?, key)), |_, _| Ok(()))?;
+    if data.exists() {
+        let kept = copies::name_for_kept(install);
+        rename(&data, &kept)?;
+        say!(
+            "The old data folder is now {}. Delete it once you have checked the chat.",
+            kept.display()
+        );
+    }
+    // Only now: with this setting, the old folder would found the new cluster.
+    install.set("recover", &copy.cluster.to_string());
+    install.save(key)?;
+    rename(&unfinished, &data)
+}
+
+fn rename(from: &Path, to: &Path) -> Result<(), StartError> {
+    let synced = |()| File::open(to.parent().unwrap_or(to))?.sync_all();
+    fs::rename(from, to).and_then(synced).map_err(|error| StartError::Data {
+        path: from.into(),
+        problem: format!("cannot be renamed to {}", to.display()),
+        source: Some(error),
+    })
+}
+
+/// Starts the restored server, and gives it what the cluster `original` has owned.
+fn finish(
+    install: &mut Installation,
+    key: &Key,
+    original: ClusterId,
+) -> Result<Outcome, StartError> {
+    let own = start(install, key)?;
+    await_clients(&own)?;
+    // The chat works without its places, so the operator gets the tokens anyway.
+    let taken = take_over_all(original, &ConnectArgs::to(own.addresses.clone(), install.key_file())).map_err(|error| {
+        StartError::Other(format!(
+            "the chat runs, but has not taken over: {error}; fix that, and run: roundtable backups take-over {original}"
+        ))
+    });
+    settle(install, key, &own)?;
+    invite_servers(&own, key)?;
+    let outcome = conclude(install, &own);
+    taken.and_then(|()| places::confirm(install, &own)).map(|()| outcome)
+}
