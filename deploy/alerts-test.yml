@@ -112,3 +112,16 @@ tests:
       - eval_time: 25m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="RoundtableMailFailing", instance="n1"}', value: 1 }]
+
+  - name: two servers have the same finding, and one has a note
+    interval: 1m
+    input_series:
+      - { series: 'roundtable_ready{job="roundtable", instance="n1"}', values: "1x30" }
+      - { series: 'roundtable_finding{job="roundtable", instance="n1", name="two_voters", needs_action="true"}', values: "1x30" }
+      - { series: 'roundtable_finding{job="roundtable", instance="n2", name="two_voters", needs_action="true"}', values: "1x30" }
+      - { series: 'roundtable_finding{job="roundtable", instance="n2", name="mail_refused", needs_action="false"}', values: "1x30" }
+    promql_expr_test:
+      - { eval_time: 10m, expr: 'ALERTS{alertstate="firing"}', exp_samples: [] }
+      - eval_time: 20m
+        expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RoundtableNeedsAction", name="two_voters"}', value: 1 }]

@@ -152,3 +152,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach the site {{ $labels.site }}, so messages to its rooms wait."
           remedy: Check that site's servers and the network. `roundtable site list` shows how much waits.
+
+      - alert: RoundtableNeedsAction
+        # Each finding that makes `roundtable explain --check` fail, and that a server can make from its own status.
+        expr: count by (job, name) (roundtable_finding{job="roundtable", needs_action="true"})
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "`roundtable explain` has the finding {{ $labels.name }}."
+          remedy: Run `roundtable explain`. It describes the finding, and prints its remedy.

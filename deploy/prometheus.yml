@@ -8,4 +8,5 @@ scrape_configs:
     # Prometheus does not know the authority of the cluster. Remove this if the servers have public certificates.
     tls_config: { insecure_skip_verify: true }
     static_configs:
-      - targets: ["host1:7001", "host2:7001", "host3:7001"]
+      # The port is 443 after `roundtable init --domain`. Otherwise it is that of --advertise, by default 7001.
+      - targets: ["host1.chat.example.org:443", "host2.chat.example.org:443", "host3.chat.example.org:443"]

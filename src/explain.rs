@@ -13,7 +13,7 @@
 //! Promise: every sentence follows from the answers of servers, and names these servers. Leaves out: causes that no
 //! server can know, such as an unplugged cable.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
@@ -23,6 +23,7 @@ use crate::domain::content::ClusterStatus;
 
 pub(crate) mod address;
 pub(crate) mod certificates;
+mod condition;
 mod copies;
 pub(crate) mod owners;
 pub(crate) mod risks;
@@ -31,6 +32,9 @@ pub(crate) mod settings;
 mod sign_on;
 mod sites;
 mod verdict;
+
+use condition::Condition;
+pub(crate) use condition::NamedFinding;
 
 /// The answer of one server, or why there is none.
 #[derive(Clone, Debug)]
@@ -65,52 +69,45 @@ pub struct Finding {
     pub remedy: Option<String>,
 }
 
-impl Finding {
-    fn fine(what: String) -> Self {
-        Self { weight: Weight::Fine, what, remedy: None }
-    }
-
-    fn note(what: String, remedy: &str) -> Self {
-        Self { weight: Weight::Note, what, remedy: Some(remedy.into()) }
-    }
-
-    fn trouble(what: String, remedy: impl Into<String>) -> Self {
-        Self { weight: Weight::Trouble, what, remedy: Some(remedy.into()) }
-    }
-}
-
 /// Explains `answers`: first whether users can write, then other findings, the most severe first.
-pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<Finding> {
+pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<NamedFinding> {
     let said: Vec<&ClusterStatus> =
         answers.iter().filter_map(|answer| answer.status.as_ref().ok()).collect();
+    findings(answers, &said)
+}
+
+/// The one list of findings. `said` has the statuses of the servers that have answered.
+fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let Some(first) = said.first() else { return vec![verdict::nobody_answers(answers)] };
-    if let Some(mixed) = verdict::of_different_clusters(&said) {
+    if let Some(mixed) = verdict::of_different_clusters(said) {
         return vec![mixed];
     }
     let one_order = first.order.is_some();
-    let verdict = if one_order { verdict::of_one_order(&said) } else { verdict::of_ring(&said) };
-    let mut rest = servers::findings(answers, &said);
-    rest.extend(sign_on::findings(&said));
+    let verdict = if one_order { verdict::of_one_order(said) } else { verdict::of_ring(said) };
+    let mut rest = servers::findings(answers, said);
+    rest.extend(sign_on::findings(said));
     rest.extend(said.iter().flat_map(|it| sign_on::refusals(it)));
-    rest.extend(sites::findings(&said));
-    rest.extend(settings::findings(&said));
-    rest.extend(copies::findings(&said));
-    rest.extend(risks::findings(&said));
-    rest.extend(certificates::findings(&said));
-    rest.extend(owners::findings(&said));
+    rest.extend(sites::findings(said));
+    rest.extend(settings::findings(said));
+    rest.extend(copies::findings(said));
+    rest.extend(risks::findings(said));
+    rest.extend(certificates::findings(said));
+    rest.extend(owners::findings(said));
     rest.extend(address::wrong_port(first));
     rest.sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     std::iter::once(verdict).chain(rest).collect()
 }
 
-/// Whether an operator should act. Notes about what passes in a moment, such as a lag, do not count.
-pub(crate) fn needs_attention(answers: &[ServerAnswer]) -> bool {
-    let said: Vec<_> = answers.iter().filter_map(|answer| answer.status.as_ref().ok()).collect();
-    let findings = diagnose(answers);
-    findings[0].weight != Weight::Fine
-        || findings.iter().any(|it| it.weight == Weight::Trouble)
-        || said.iter().any(|it| it.missing_files > 0)
-        || !risks::findings(&said).is_empty()
+/// The findings that follow from a server's own `status`, for its metrics: each one's name, and whether it needs action.
+pub(crate) fn own_findings(status: &ClusterStatus) -> BTreeMap<String, bool> {
+    let mut own = BTreeMap::new();
+    for finding in findings(&[], &[status]) {
+        // The other servers are silent only because nobody has asked them.
+        if finding.weight != Weight::Fine && finding.condition != Condition::ServerSilent {
+            *own.entry(finding.condition.name()).or_default() |= finding.needs_action();
+        }
+    }
+    own
 }
 
 /// The addresses of all servers that the answers name and that were not asked yet.

@@ -17,7 +17,7 @@ use crate::domain::ClusterName;
 use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
 use crate::explain::{
-    Finding, ServerAnswer, Weight, address, certificates, diagnose, needs_attention, still_to_ask,
+    Finding, NamedFinding, ServerAnswer, Weight, address, certificates, diagnose, still_to_ask,
 };
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
@@ -42,14 +42,14 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     findings.extend(look_as_browser(&said));
     findings.extend(said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref())));
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));
+    let must_act = findings.iter().any(NamedFinding::needs_action);
+    let findings: Vec<_> = findings.into_iter().map(NamedFinding::unnamed).collect();
     let text = match args.format {
         Format::Text => text_of(&findings, Style::of_output()),
         Format::Json => json_line(&findings),
     };
     show!("{text}");
     let answered = answers.iter().any(|answer| answer.status.is_ok());
-    let must_act =
-        needs_attention(&answers) || findings.iter().any(|it| it.weight == Weight::Trouble);
     Ok(if answered && !(checks && must_act) { Outcome::Done } else { Outcome::Failed })
 }
 
@@ -57,7 +57,7 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
 pub(super) fn try_former_address(
     status: &ClusterStatus,
     tls: Option<&ClientTls>,
-) -> Option<Finding> {
+) -> Option<NamedFinding> {
     let (original, (host, port)) = (status.operation.original.as_ref()?, address::of_chat(status)?);
     let former = original.addresses.get(&format!("{host}:{port}"))?;
     let is_own = status.servers.iter().any(|server| *server.address == **former)
@@ -66,7 +66,7 @@ pub(super) fn try_former_address(
 }
 
 /// Connects to `servers` at their addresses as a browser would, if one of them has a public certificate.
-pub(super) fn look_as_browser(servers: &[(&str, &ClusterStatus)]) -> Vec<Finding> {
+pub(super) fn look_as_browser(servers: &[(&str, &ClusterStatus)]) -> Vec<NamedFinding> {
     if !servers.iter().any(|it| certificates::is_public(it.1)) {
         return Vec::new();
     }
@@ -152,6 +152,7 @@ pub fn why(client: &ChatClient, style: Style) -> String {
         }
     };
     let findings = diagnose(&ask_everyone(client.known_servers(), client.tls()));
+    let findings: Vec<_> = findings.into_iter().map(NamedFinding::unnamed).collect();
     text.push_str(&text_of(&findings, style));
     text
 }

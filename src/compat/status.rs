@@ -10,7 +10,7 @@ use crate::domain::content::{
     StorageStatus, TimeState,
 };
 use crate::domain::{ClusterId, ClusterName, NodeId};
-use crate::explain::{Finding, ServerAnswer, diagnose, still_to_ask};
+use crate::explain::{Finding, NamedFinding, ServerAnswer, diagnose, still_to_ask};
 use crate::network::tls::ClientTls;
 use crate::server::{ServerNode, Step};
 #[cfg(feature = "web")]
@@ -179,7 +179,7 @@ fn converted(answers: &[Answer]) -> Vec<ServerAnswer> {
 
 /// Explains `answers`: first whether users can write, then other findings, the most severe first.
 pub fn explain(answers: &[Answer]) -> Vec<Finding> {
-    diagnose(&converted(answers))
+    diagnose(&converted(answers)).into_iter().map(NamedFinding::unnamed).collect()
 }
 
 /// The addresses of all servers that the answers name and that were not asked yet.

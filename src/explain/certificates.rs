@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Finding, Weight, names};
+use super::{Condition, NamedFinding, Weight, names};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{NameStatus, public_name};
 use crate::domain::sight::Sight;
@@ -50,20 +50,20 @@ pub(crate) fn span(ms: u64) -> String {
 }
 
 /// The orders that have failed, according to the server that knows most.
-pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let newest = said.iter().max_by_key(|it| it.storage.as_ref().map(|it| it.applied));
     let known = newest.and_then(|it| it.operation.acme.as_ref().zip(it.clock_ms));
     let Some((acme, now_ms)) = known.filter(|it| it.0.left_to.is_none()) else { return Vec::new() };
     acme.names.iter().filter_map(|it| failed_order(it, now_ms)).collect()
 }
 
-pub(crate) fn failed_order(status: &NameStatus, now_ms: u64) -> Option<Finding> {
+pub(crate) fn failed_order(status: &NameStatus, now_ms: u64) -> Option<NamedFinding> {
     let NameStatus { name, until_ms, next_ms, fault } = status;
     let left_ms = until_ms.and_then(|it| it.checked_sub(now_ms));
     let next = span(next_ms.unwrap_or_default().saturating_sub(now_ms));
     let Some(fault) = fault else {
         return (left_ms.is_none() && next_ms.is_some()).then(|| {
-            Finding::trouble(
+            Condition::CertificateOrderFailing.trouble(
                 format!(
                     "{name} has no valid certificate, and the limit of five in a week is reached."
                 ),
@@ -73,7 +73,7 @@ pub(crate) fn failed_order(status: &NameStatus, now_ms: u64) -> Option<Finding> 
     };
     let old = left_ms.map(|it| format!(" The old one stays, and expires in {}.", span(it)));
     let check = advice_for(name, fault);
-    Some(Finding::trouble(
+    Some(Condition::CertificateOrderFailing.trouble(
         format!("{name} got no new certificate: {fault}.{}", old.unwrap_or_default()),
         format!(
             "{check} The next attempt is in {next}. For an earlier one, up to five in an hour: roundtable certificates retry"
@@ -104,16 +104,18 @@ fn advice_for(name: &str, fault: &str) -> String {
 }
 
 /// What is wrong with the `seen` certificates at `now_ms`. Servers with the same fault share a finding.
-pub(crate) fn judge(seen: &[Seen], now_ms: u64) -> Vec<Finding> {
+pub(crate) fn judge(seen: &[Seen], now_ms: u64) -> Vec<NamedFinding> {
     let mut faults: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (status, name, sight) in seen {
-        for Finding { weight, what, remedy } in faults_of(status, name, sight.as_ref(), now_ms) {
-            faults.entry((name, weight, what, remedy)).or_default().insert(&status.node);
+        for NamedFinding { condition, weight, what, remedy } in
+            faults_of(status, name, sight.as_ref(), now_ms)
+        {
+            faults.entry((name, weight, what, remedy, condition)).or_default().insert(&status.node);
         }
     }
-    let finding = |((name, weight, what, remedy), nodes)| {
+    let finding = |((name, weight, what, remedy, condition), nodes)| {
         let what = format!("The certificate for {name} on {} {what}.", names(nodes));
-        Finding { weight, what, remedy }
+        NamedFinding { condition, weight, what, remedy }
     };
     faults.into_iter().map(finding).collect()
 }
@@ -123,11 +125,14 @@ fn faults_of(
     name: &str,
     sight: Result<&Sight, &String>,
     now_ms: u64,
-) -> Vec<Finding> {
+) -> Vec<NamedFinding> {
     let sight = match sight {
         Ok(sight) => sight,
         Err(error) => {
-            return vec![Finding::note(format!("was not checked: {error}"), "Try again.")];
+            return vec![
+                Condition::CertificateUnchecked
+                    .note(format!("was not checked: {error}"), "Try again."),
+            ];
         }
     };
     let (Sight { issuer, valid, .. }, acme) = (sight, status.operation.acme.as_ref());
@@ -149,7 +154,12 @@ fn faults_of(
         // People do not type the bare address of a server with a public certificate.
         let is_typed = public_name(name).is_some() || !is_public(status);
         let weight = if is_typed { Weight::Trouble } else { Weight::Note };
-        return vec![Finding { weight, what, remedy: Some(remedy.into()) }];
+        return vec![NamedFinding {
+            condition: Condition::CertificateLacksName,
+            weight,
+            what,
+            remedy: Some(remedy.into()),
+        }];
     }
     let notice_ms = acme.map_or(NOTICE_MS, |_| valid.end.saturating_sub(valid.start) / 6);
     let time = match valid.end.checked_sub(now_ms) {
@@ -159,11 +169,14 @@ fn faults_of(
         }
         Some(left_ms) => (left_ms < notice_ms).then(|| format!("expires in {}", span(left_ms))),
     };
-    let distrust = (!sight.is_trusted).then(|| Finding::trouble(
+    let distrust = (!sight.is_trusted).then(|| Condition::CertificateUntrusted.trouble(
         format!("is from {issuer}, which this machine does not trust"),
         "The chain must have all its issuers. If people have installed that certificate authority, install it here too, or name it in SSL_CERT_FILE.",
     ));
-    time.map(|what| Finding::trouble(what, remedy)).into_iter().chain(distrust).collect()
+    time.map(|what| Condition::CertificateExpires.trouble(what, remedy))
+        .into_iter()
+        .chain(distrust)
+        .collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Finding, names};
+use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
 use crate::domain::content::{ClusterStatus, RoomStatus};
 
@@ -10,7 +10,7 @@ use crate::domain::content::{ClusterStatus, RoomStatus};
 const LAG: u64 = 50;
 
 /// All findings about messages.
-pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = lags(said);
     all.extend(differing_states(said));
     for status in said {
@@ -24,7 +24,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
 }
 
 /// Servers that lack messages: of the log, or of a room in the design `ring`.
-fn lags(said: &[&ClusterStatus]) -> Vec<Finding> {
+fn lags(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut copies: BTreeMap<Option<&str>, Vec<(u64, &NodeId)>> = BTreeMap::new();
     for status in said {
         if let Some(order) = &status.order {
@@ -49,14 +49,14 @@ fn lags(said: &[&ClusterStatus]) -> Vec<Finding> {
                 ),
             };
             let remedy = "It catches up automatically; run this again to see its progress.";
-            all.push(Finding::note(what, remedy));
+            all.push(Condition::ServerLags.note(what, remedy));
         }
     }
     all
 }
 
 /// Servers with different states after the same entry. This must never happen.
-fn differing_states(said: &[&ClusterStatus]) -> Vec<Finding> {
+fn differing_states(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut digests: BTreeMap<u64, BTreeMap<&str, Vec<&NodeId>>> = BTreeMap::new();
     for status in said {
         if let Some(storage) = &status.storage {
@@ -71,7 +71,7 @@ fn differing_states(said: &[&ClusterStatus]) -> Vec<Finding> {
                 .into_iter()
                 .map(|(digest, nodes)| format!("{digest} on {}", names(nodes)))
                 .collect();
-            Finding::trouble(
+            Condition::StatesDiffer.trouble(
                 format!("The state after entry {applied} differs: {}.", parts.join(", ")),
                 "This is a bug or a faulty disk. Keep the data folders, report it, and start the server that differs \
                  with an empty folder.",
@@ -80,11 +80,11 @@ fn differing_states(said: &[&ClusterStatus]) -> Vec<Finding> {
         .collect()
 }
 
-fn missing_files(status: &ClusterStatus) -> Option<Finding> {
+fn missing_files(status: &ClusterStatus) -> Option<NamedFinding> {
     let (node, count) = (&status.node, status.missing_files);
     let files = if count == 1 { "file" } else { "files" };
     (count > 0).then(|| {
-        Finding::note(
+        Condition::FilesMissing.note(
             format!("{node} lacks {count} shared {files}."),
             "It fetches them from the others: remove or wipe no server until then. If the number stays, free space on its disk, or start \
              the server that has them. roundtable verify names their messages.",
@@ -92,14 +92,14 @@ fn missing_files(status: &ClusterStatus) -> Option<Finding> {
     })
 }
 
-fn held_back(node: &NodeId, room: &RoomStatus) -> Option<Finding> {
+fn held_back(node: &NodeId, room: &RoomStatus) -> Option<NamedFinding> {
     let first = room.held_back.first()?;
     let more = match room.held_back.len() {
         1 => "",
         _ => "; others wait as well",
     };
     let stamper = first.awaited.node_id();
-    Some(Finding::note(
+    Some(Condition::MessageHeldBack.note(
         format!(
             "In room {} on {node}, message {} of {} (from {}) waits for message {} of {}; {} have arrived{more}.",
             room.room_id,
@@ -116,10 +116,10 @@ fn held_back(node: &NodeId, room: &RoomStatus) -> Option<Finding> {
     ))
 }
 
-fn unacknowledged(node: &NodeId, room: &RoomStatus) -> Option<Finding> {
+fn unacknowledged(node: &NodeId, room: &RoomStatus) -> Option<NamedFinding> {
     let count = room.unacknowledged?;
     let messages = if count == 1 { "message is" } else { "messages are" };
-    Some(Finding::note(
+    Some(Condition::MessageUnacknowledged.note(
         format!("In room {}, {count} {messages} not yet acknowledged by {node}.", room.room_id),
         "This is normal for a moment. If it persists, the cause is listed above.",
     ))

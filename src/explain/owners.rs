@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Finding, Weight};
+use super::{Condition, NamedFinding, Weight};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::operation::Ownership;
 
@@ -14,7 +14,7 @@ const HAS_TAKEN_OVER: &str =
     "It has taken over this chat's backups, so a restore would choose that chat.";
 
 /// One finding for each other chat.
-pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut others: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
     for operation in said.iter().map(|it| &it.operation) {
         let mut add = |id, what| _ = others.entry(id).or_default().insert(what);
@@ -32,7 +32,8 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
     let findings = others.into_iter().map(|(id, what)| {
         let id = id.map(|id| format!(" {id}")).unwrap_or_default();
         let weight = if what.iter().all(|shared| *shared == HAS_BACKUPS) { Weight::Note } else { Weight::Trouble };
-        Finding {
+        NamedFinding {
+            condition: Condition::PlaceShared,
             weight,
             what: format!("This chat shares a place with another chat{id}. {}", Vec::from_iter(what).join(" ")),
             remedy: Some(format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}")),

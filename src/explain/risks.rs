@@ -2,27 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Finding, names};
+use super::servers::has_answered;
+use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
-use crate::domain::content::ClusterStatus;
+use crate::domain::content::{ClusterStatus, Liveness};
 use crate::input::quantity::size_text;
 
 /// What `explain`, `init` and `join` say about two voters.
 pub(crate) const TWO_VOTERS: &str = "With two voters no failure is survived yet: both must run.";
 
 /// All findings about risks.
-pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let of_servers = said.iter().flat_map(|it| [filling_disk(it), bucket(it), backup(it)]);
     of_servers.chain([few_voters(said), mixed_versions(said)]).flatten().collect()
 }
 
 /// Beside three voters, learners may be there on purpose.
-fn few_voters(said: &[&ClusterStatus]) -> Option<Finding> {
+fn few_voters(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let order = said.iter().filter_map(|it| it.order.as_ref()).max_by_key(|it| it.committed)?;
     match (order.voters.len(), &order.learners[..]) {
-        (2, []) => {
-            Some(Finding::note(TWO_VOTERS.into(), "Add a third server: roundtable invite --server"))
-        }
+        (2, []) => Some(
+            Condition::TwoVoters
+                .note(TWO_VOTERS.into(), "Add a third server: roundtable invite --server"),
+        ),
         (1 | 2, learners @ [_, ..]) => {
             let commands: Vec<_> =
                 learners.iter().map(|id| format!("roundtable member add {id}")).collect();
@@ -31,43 +33,43 @@ fn few_voters(said: &[&ClusterStatus]) -> Option<Finding> {
                 names(&order.voters),
                 names(learners)
             );
-            Some(Finding::trouble(
-                what,
-                format!("Three voters survive one: {}", commands.join("; ")),
-            ))
+            Some(
+                Condition::TooFewVoters
+                    .trouble(what, format!("Three voters survive one: {}", commands.join("; "))),
+            )
         }
         _ => None,
     }
 }
 
-fn filling_disk(status: &ClusterStatus) -> Option<Finding> {
+fn filling_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     let (node, disk) = (&status.node, status.operation.disk?);
     let [free, size] =
         [disk.free_mib, disk.size_mib].map(|mib| size_text(mib.saturating_mul(1 << 20)));
     (disk.free_mib < (disk.size_mib / 10).clamp(512, 10 * 1024)).then(|| {
-        Finding::trouble(
+        Condition::DiskFills.trouble(
             format!("The disk of {node} has {free} of {size} left. Uploads stop at 256 MiB, and messages when it is full."),
             "Free space or enlarge the disk. --files-at moves files to an object store, and --retain limits the history.",
         )
     })
 }
 
-fn bucket(status: &ClusterStatus) -> Option<Finding> {
+fn bucket(status: &ClusterStatus) -> Option<NamedFinding> {
     let (node, bucket) = (&status.node, status.operation.bucket.as_ref()?);
     match (&bucket.fault, bucket.unmoved) {
-        (Some(fault), _) => Some(Finding::trouble(
+        (Some(fault), _) => Some(Condition::BucketUnusable.trouble(
             format!("{node} cannot use the bucket for files: {fault}."),
             "Check the object store, --s3-endpoint and --s3-credentials. Texts still work, and uploads resume by themselves.",
         )),
         (None, 0) => None,
-        (None, count) => Some(Finding::note(
+        (None, count) => Some(Condition::FilesUnmoved.note(
             format!("{node} has yet to move {count} of its files to the bucket."),
             "It does so by itself: remove or wipe no server until then.",
         )),
     }
 }
 
-fn backup(status: &ClusterStatus) -> Option<Finding> {
+fn backup(status: &ClusterStatus) -> Option<NamedFinding> {
     let (node, backup) = (&status.node, status.operation.backup.as_ref()?);
     let age_ms = backup.age_ms(status.clock_ms?);
     let age = match age_ms / 60_000 {
@@ -87,22 +89,37 @@ fn backup(status: &ClusterStatus) -> Option<Finding> {
     } else {
         "Check the place in --backup-to, and that all servers have this setting. They try again by themselves, or at once with: roundtable backups now"
     };
-    Some(Finding::trouble(what, remedy))
+    Some(Condition::BackupFailing.trouble(what, remedy))
 }
 
-fn mixed_versions(said: &[&ClusterStatus]) -> Option<Finding> {
+fn mixed_versions(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let mut versions: BTreeMap<&str, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
         let version = status.operation.version.as_deref().unwrap_or("0.3 or older");
         versions.entry(version).or_default().insert(&status.node);
     }
-    let parts: Vec<_> =
-        versions.into_iter().map(|(it, nodes)| format!("{it} on {}", names(nodes))).collect();
+    let mut parts: Vec<_> = versions
+        .iter()
+        .map(|(version, nodes)| format!("{version} on {}", names(nodes.iter().copied())))
+        .collect();
+    let unlisted = said.iter().find_map(|status| version_of_unasked(status, said));
+    let unlisted = unlisted.filter(|version| !versions.contains_key(version));
+    parts.extend(unlisted.map(|version| format!("{version} on another server")));
     (parts.len() > 1).then(|| {
-        Finding::note(
+        Condition::UpgradeUnfinished.note(
             format!("An upgrade is not finished: {}.", parts.join("; ")),
             "Upgrade the older servers, one after the other. New features wait for the last one.",
         )
+    })
+}
+
+/// The oldest version that the server of `status` knows of, if it hears a server that has not answered.
+fn version_of_unasked<'a>(status: &'a ClusterStatus, said: &[&ClusterStatus]) -> Option<&'a str> {
+    let mut alive = status.servers.iter().filter(|server| server.state == Liveness::Alive);
+    let hears_unasked = alive.any(|server| !has_answered(said, &server.id));
+    let oldest = status.operation.oldest_version.as_deref();
+    oldest.filter(|version| {
+        hears_unasked && !version.is_empty() && status.operation.version.is_some()
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Finding, ServerAnswer, names};
+use super::{Condition, NamedFinding, ServerAnswer, names};
 use crate::domain::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
 use crate::domain::timestamp::ago;
 use crate::domain::{Cause, NodeId};
@@ -13,7 +13,7 @@ pub(super) const SLOW_DISK_MS: u64 = 1000;
 const CLOCKS_DIFFER_MS: u64 = 60_000;
 
 /// All findings about servers.
-pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = silent(answers, said);
     all.extend(unhealthy(said));
     all.extend(wrong_clocks(said));
@@ -30,7 +30,7 @@ pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec
     all
 }
 
-fn has_answered(said: &[&ClusterStatus], id: &NodeId) -> bool {
+pub(super) fn has_answered(said: &[&ClusterStatus], id: &NodeId) -> bool {
     said.iter().any(|status| status.node == *id)
 }
 
@@ -58,7 +58,7 @@ fn views<'a>(
 }
 
 /// Servers that did not answer: those that other servers name, and those at the given addresses.
-fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
+fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let missing = views(said, |server| !has_answered(said, &server.id));
     let mut all = Vec::new();
     for (id, views) in &missing {
@@ -74,19 +74,19 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
         ));
         let replace = replace.unwrap_or_default();
         all.push(if is_no_member(said, id) {
-            Finding::note(
+            Condition::FormerMember.note(
                 format!("{id} ({address}) is no member, but some servers still list it."),
                 "Stop it if it runs. The chat does not depend on it.",
             )
         } else if dead_for.is_empty() {
-            Finding::note(
+            Condition::ServerSilent.note(
                 format!(
                     "{id} ({address}) does not answer, but other servers can reach it: {heard}."
                 ),
                 "It may be suspended, or unreachable from this machine only.",
             )
         } else {
-            Finding::trouble(
+            Condition::ServerDead.trouble(
                 format!("{id} ({address}) is dead according to {}: {heard}.", names(dead_for)),
                 format!("Restart {id} with its data folder.{replace}"),
             )
@@ -97,7 +97,7 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
         answers.iter().filter(|answer| !is_named(&answer.address))
     {
         if let Err(reason) = status {
-            all.push(Finding::note(
+            all.push(Condition::ServerSilent.note(
                 format!("{address} does not answer: {reason}."),
                 "Start the server there, or remove the address.",
             ));
@@ -107,7 +107,7 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
 }
 
 /// A server that does not hear others, although these answered.
-fn deaf(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Finding> {
+fn deaf(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let unheard = status
         .servers
         .iter()
@@ -115,36 +115,36 @@ fn deaf(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Finding> {
     let unheard: Vec<&NodeId> = unheard.map(|server| &server.id).collect();
     let answer = if unheard.len() == 1 { "answers" } else { "answer" };
     let (node, others) = (&status.node, names(unheard.iter().copied()));
-    (!unheard.is_empty()).then(|| Finding::trouble(
+    (!unheard.is_empty()).then(|| Condition::LinkDown.trouble(
         format!("{node} cannot reach {others}, which {answer} here: the network between them is down."),
         format!("Repair the network between {node} and {others}; they reconnect automatically."),
     ))
 }
 
-fn full_disk(status: &ClusterStatus) -> Option<Finding> {
+fn full_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     let fault = status.disk_fault.as_ref()?;
     let node = &status.node;
-    Some(Finding::trouble(
+    Some(Condition::DiskFull.trouble(
         format!("{node} cannot write its log ({fault}): it acknowledges no messages."),
         format!("Free space for the data folder of {node}; it resumes automatically."),
     ))
 }
 
-fn slow_disk(status: &ClusterStatus) -> Option<Finding> {
+fn slow_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     let ClusterStatus { node, disk_wait_ms, disk_fault, .. } = status;
     (*disk_wait_ms >= SLOW_DISK_MS && disk_fault.is_none()).then(|| {
-        Finding::trouble(
+        Condition::DiskSlow.trouble(
             format!("{node} has been waiting for its disk for {} s.", disk_wait_ms / 1000),
             format!("Check the disk of {node}, and what else uses it. If it hangs, stop {node}."),
         )
     })
 }
 
-fn wrong_clocks(said: &[&ClusterStatus]) -> Option<Finding> {
+fn wrong_clocks(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let clocks = || said.iter().filter_map(|status| Some((status.clock_ms?, &status.node)));
     let ((early_ms, behind), (late_ms, ahead)) = clocks().min().zip(clocks().max())?;
     (late_ms - early_ms >= CLOCKS_DIFFER_MS).then(|| {
-        Finding::trouble(
+        Condition::ClocksDiffer.trouble(
             format!("The clock of {ahead} is {} min ahead of that of {behind}.", (late_ms - early_ms) / 60_000),
             "Set the wrong clock. Messages get the time of the leader, and --retain and tokens depend on it.",
         )
@@ -152,7 +152,7 @@ fn wrong_clocks(said: &[&ClusterStatus]) -> Option<Finding> {
 }
 
 /// What a server itself says it waits for.
-fn waits(status: &ClusterStatus) -> Option<Finding> {
+fn waits(status: &ClusterStatus) -> Option<NamedFinding> {
     let order = status.order.as_ref()?;
     let (cause, waits_for) = status.obstacle()?;
     if order.voters.is_empty() || cause == Cause::NoMajority {
@@ -164,11 +164,11 @@ fn waits(status: &ClusterStatus) -> Option<Finding> {
     } else {
         "It resumes when a leader is elected; the first line says what that needs."
     };
-    Some(Finding::note(format!("{}: {waits_for}.", status.node), remedy))
+    Some(Condition::ServerWaits.note(format!("{}: {waits_for}.", status.node), remedy))
 }
 
 /// Designs with one order: a server that follows an earlier leader, or none.
-fn other_leader(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Finding> {
+fn other_leader(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<NamedFinding> {
     status.order.as_ref()?;
     let led = said.iter().filter(|status| status.order.is_some() && status.leader.is_some());
     let newest = led.max_by_key(|status| status.term)?;
@@ -185,15 +185,15 @@ fn other_leader(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Findi
     };
     let remedy =
         format!("It follows {leader} within a second, unless the network between them is down.");
-    Some(Finding::note(what, &remedy))
+    Some(Condition::OtherLeader.note(what, &remedy))
 }
 
 /// Design `ring`: a server that is alone acknowledges messages that are on one disk only.
-fn alone(status: &ClusterStatus) -> Option<Finding> {
+fn alone(status: &ClusterStatus) -> Option<NamedFinding> {
     let is_alone = status.order.is_none() && status.ring.len() == 1 && status.servers.len() > 1;
     let node = &status.node;
     is_alone.then(|| {
-        Finding::note(
+        Condition::ServerAlone.note(
             format!(
                 "{node} is alone: new messages are on its disk only, and unavailable while it is down."
             ),
@@ -202,11 +202,11 @@ fn alone(status: &ClusterStatus) -> Option<Finding> {
     })
 }
 
-fn unhealthy(said: &[&ClusterStatus]) -> Vec<Finding> {
+fn unhealthy(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let refused =
         views(said, |server| server.healthy == Some(false) && server.state != Liveness::Dead);
     let finding = |(id, by): (&NodeId, Vec<(&NodeId, _)>)| {
-        Finding::note(
+        Condition::PortClosed.note(
             format!(
                 "{id} accepts no new connections from {}.",
                 names(by.iter().map(|(by, _)| *by))
@@ -217,17 +217,17 @@ fn unhealthy(said: &[&ClusterStatus]) -> Vec<Finding> {
     refused.into_iter().map(finding).collect()
 }
 
-fn failing_pushes(status: &ClusterStatus) -> Option<Finding> {
+fn failing_pushes(status: &ClusterStatus) -> Option<NamedFinding> {
     let pushes = status.pushes.filter(|it| it.failing > 0)?;
-    Some(Finding::note(
+    Some(Condition::PushFailing.note(
         format!("{} cannot push to {} of {} devices.", status.node, pushes.failing, pushes.devices),
         "Its log names the push service and the reason. Servers need HTTPS to the internet, and the package ca-certificates.",
     ))
 }
 
-fn no_time(status: &ClusterStatus) -> Option<Finding> {
+fn no_time(status: &ClusterStatus) -> Option<NamedFinding> {
     let Some(TimeState::Unsynchronised { reason }) = &status.time else { return None };
-    Some(Finding::note(
+    Some(Condition::TimeUnsynchronised.note(
         format!("{} uses only its own clock: {reason}.", status.node),
         "Check the time servers in --ntp. The order of messages does not depend on them.",
     ))

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Finding, names};
+use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::mail::MailStatus;
 use crate::domain::content::settings::{RETENTION, Report, Source, is_of_logins};
 
 /// Only an operator is told the settings, and only by a server of version 0.5 or later.
-pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let told = said.iter().filter_map(|it| Some((&it.node, it.operation.settings.as_ref()?)));
     let mut reports: BTreeMap<&NodeId, &Report> = told.collect();
     // A server that lags is another finding.
@@ -22,14 +22,14 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
         given.into_iter().filter_map(|it| difference(it, &reports)).collect();
     for (node, report) in &reports {
         findings.extend(report.faults.iter().map(|fault| {
-            Finding::trouble(
+            Condition::SettingUnusable.trouble(
                 format!("{node} cannot use the chat's settings: {fault}."),
                 "Give the chat a value that works: roundtable settings set NAME VALUE",
             )
         }));
         findings.extend(report.mail.iter().flat_map(|it| of_mail(node, it)));
         if !report.unheard.is_empty() {
-            findings.push(Finding::note(
+            findings.push(Condition::RetentionUnknown.note(
                 format!("Old messages stay for now: {node} does not know what {} would keep.", names(&report.unheard)),
                 "Start or upgrade those servers, or give the chat its own retain and retain-room: roundtable settings set",
             ));
@@ -38,7 +38,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
     if !reports.is_empty() && reports.values().all(|report| report.has_lost_backups) {
-        findings.push(Finding::trouble(
+        findings.push(Condition::BackupsEnded.trouble(
             "This chat had automatic backups, and makes none now.".into(),
             "Give them a place: roundtable settings set backup-to PLACE. To go on without backups, give none as the place.",
         ));
@@ -46,17 +46,17 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
     findings
 }
 
-fn of_mail(node: &NodeId, status: &MailStatus) -> Vec<Finding> {
+fn of_mail(node: &NodeId, status: &MailStatus) -> Vec<NamedFinding> {
     let MailStatus { server, waiting, fault, refused, refusals } = status;
     let failing = fault.iter().map(|fault| {
-        Finding::trouble(
+        Condition::MailFailing.trouble(
             format!("{node} cannot hand mail to {server}: {fault}. Mails that wait: {waiting}."),
             "Check that server, and the settings smtp-server, smtp-user, smtp-password-file and mail-from. The chat goes on, and tries again.",
         )
     });
     let each: Vec<_> = refusals.iter().map(|(name, reason)| format!("{name}: {reason}")).collect();
     let given_up = (*refused > 0).then(|| {
-        Finding::note(
+        Condition::MailRefused.note(
             format!("Accounts whose last mail {server} has not taken: {refused} ({}).", each.join("; ")),
             "People correct their addresses in the page. To invite somebody again: roundtable user passwd NAME --mail ADDRESS",
         )
@@ -64,7 +64,7 @@ fn of_mail(node: &NodeId, status: &MailStatus) -> Vec<Finding> {
     failing.chain(given_up).collect()
 }
 
-fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<Finding> {
+fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<NamedFinding> {
     let mut by_value = BTreeMap::<_, Vec<_>>::new();
     for (node, report) in reports {
         let row = report.rows.iter().find(|it| it.name == name && it.source != Source::Default);
@@ -75,18 +75,19 @@ fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<Findin
     let what = format!("The machines differ in --{name}: {}.", each.join("; "));
     let remedy = format!("Choose one value for all: roundtable settings set {name} VALUE");
     (each.len() > 1).then(|| match name {
-        _ if RETENTION.contains(&name) => {
-            Finding::trouble(what + " Nothing is deleted that one of them would keep.", remedy)
+        _ if RETENTION.contains(&name) => Condition::SettingsDiffer
+            .trouble(what + " Nothing is deleted that one of them would keep.", remedy),
+        _ if is_of_logins(name) || name == "files-at" => {
+            Condition::SettingsDiffer.trouble(what, remedy)
         }
-        _ if is_of_logins(name) || name == "files-at" => Finding::trouble(what, remedy),
-        _ => Finding::note(what, &remedy),
+        _ => Condition::SettingsDiffer.note(what, &remedy),
     })
 }
 
 /// The rooms to which this site's retention does not apply.
-pub(crate) fn moved_retentions(report: &Report) -> Option<Finding> {
+pub(crate) fn moved_retentions(report: &Report) -> Option<NamedFinding> {
     (report.moved_retentions > 0).then(|| {
-        Finding::note(
+        Condition::RetentionOfFormerSite.note(
             format!(
                 "Rooms and conversations that keep the retention of their former site: {}.",
                 report.moved_retentions
@@ -97,11 +98,11 @@ pub(crate) fn moved_retentions(report: &Report) -> Option<Finding> {
 }
 
 /// The settings of a restored chat or a removed site that are not used until the operator says so.
-pub(crate) fn waiting(report: &Report) -> Option<Finding> {
+pub(crate) fn waiting(report: &Report) -> Option<NamedFinding> {
     let waiting = report.rows.iter().filter_map(|it| Some((&it.name, it.waits.as_ref()?)));
     let (_, (_, chat)) = waiting.clone().next()?;
     let each: Vec<_> = waiting.map(|(name, (value, _))| format!("{name} {value}")).collect();
-    Some(Finding::note(
+    Some(Condition::SettingsWait.note(
         format!(
             "This chat does not yet use these settings of the chat or site that it replaces: {}.",
             each.join(", ")

@@ -1,13 +1,13 @@
 //! Findings about the other sites of the chat.
 
-use super::Finding;
+use super::{Condition, NamedFinding};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::sites::{LinkState, LinkStatus, Standing};
 
 /// A link whose lag is longer than this needs attention, in milliseconds.
 const LAG_MS_MAX: u64 = 10_000;
 
-pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let best = said.iter().max_by_key(|it| it.leader.as_ref() == Some(&it.node));
     let Some(sites) = best.and_then(|it| it.operation.sites.as_ref()) else { return Vec::new() };
     let standing = format!("The site {}: {}.", sites.name, sites.standing.meaning());
@@ -15,15 +15,15 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
     match sites.standing {
         Standing::Linked => links.collect(),
         Standing::CatchingUp => {
-            links.chain([Finding::note(standing, "This ends by itself.")]).collect()
+            links.chain([Condition::SiteCatchesUp.note(standing, "This ends by itself.")]).collect()
         }
         Standing::Restored => {
-            vec![Finding::trouble(
+            vec![Condition::SiteRestored.trouble(
                 standing,
                 "First stop the other cluster with this site's name, if it still runs.",
             )]
         }
-        Standing::Removed => vec![Finding::trouble(
+        Standing::Removed => vec![Condition::SiteRemoved.trouble(
             standing,
             "Stop its servers. If it was given up with --lost, first export what only it has.",
         )],
@@ -33,12 +33,12 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
 fn of_link(
     LinkStatus { site, state, lag_ms, behind, outbox, through }: &LinkStatus,
     is_first: bool,
-) -> Option<Finding> {
+) -> Option<NamedFinding> {
     let (seconds, names) =
         (lag_ms / 1000, if is_first { " No account or room can be made." } else { "" });
     Some(match state {
         LinkState::Idle => return None,
-        LinkState::Down => Finding::trouble(
+        LinkState::Down => Condition::SiteUnreachable.trouble(
             format!(
                 "The site {site} has been unreachable for {seconds} s, with {outbox} in the outbox. Messages to its rooms wait.{names} \
                  Deletions and withdrawn rights reach it when it returns."
@@ -47,19 +47,19 @@ fn of_link(
                 "Check its servers and the network. Only if its disks and its backups are lost: roundtable site remove {site} --lost"
             ),
         ),
-        _ if let Some(third) = through => Finding::trouble(
+        _ if let Some(third) = through => Condition::SiteLinkIndirect.trouble(
             format!(
                 "The line to the site {site} is broken. Messages go through the site {third}, and files may wait."
             ),
             "Check the network between the two sites.",
         ),
-        _ if *lag_ms > LAG_MS_MAX => Finding::note(
+        _ if *lag_ms > LAG_MS_MAX => Condition::SiteLags.note(
             format!(
                 "The link to the site {site} lags by {seconds} s, with {behind} to copy and {outbox} in the outbox."
             ),
             "That is usual during a first copy, or for a large file. Otherwise check the network.",
         ),
-        _ => Finding::fine(format!(
+        _ => Condition::SiteLinked.fine(format!(
             "The link to the site {site} is {state}, with a lag of {lag_ms} ms."
         )),
     })

@@ -452,3 +452,34 @@ fn two_clusters_have_the_same_name() {
     }
     assert!(lines(said)[0].starts_with("! These servers are not one cluster, but have the same"));
 }
+
+/// The findings of a server for its metrics, as `name` or, if action is needed, `name!`.
+fn own(status: &ClusterStatus) -> Vec<String> {
+    let marked = |(name, needs_action): (String, bool)| name + if needs_action { "!" } else { "" };
+    own_findings(status).into_iter().map(marked).collect()
+}
+
+#[test]
+fn a_server_names_the_findings_of_its_own_status() {
+    let mut status = ordered("n1", "n2", &ALL, &[], 5);
+    assert_eq!(own(&status), [""; 0], "nobody has asked n2 and n3");
+    status.time = Some(TimeState::Unsynchronised { reason: "t:123 does not answer".into() });
+    status.missing_files = 1;
+    assert_eq!(own(&status), ["files_missing!", "time_unsynchronised"]);
+    assert_eq!(
+        own(&ordered("n1", "", &["n1"], &["n2", "n3"], 5)),
+        ["no_majority!", "server_dead!"]
+    );
+}
+
+#[test]
+fn a_server_knows_of_an_unfinished_upgrade_without_asking() {
+    let mut status = ordered("n1", "n2", &ALL, &[], 5);
+    status.operation.version = Some("0.7.0".into());
+    status.operation.oldest_version = Some("0.7.0".into());
+    assert_eq!(own(&status), [""; 0]);
+    status.operation.oldest_version = Some("0.6.0".into());
+    assert_eq!(own(&status), ["upgrade_unfinished!"]);
+    let expected = "· An upgrade is not finished: 0.7.0 on n1; 0.6.0 on another server.";
+    assert_eq!(lines(vec![status]).last().unwrap(), expected);
+}

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::servers::SLOW_DISK_MS;
-use super::{Finding, ServerAnswer, names};
+use super::{Condition, NamedFinding, ServerAnswer, names};
 use crate::domain::content::sites::Standing;
 use crate::domain::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
 use crate::domain::{ClusterId, NodeId};
 
 /// No server answered.
-pub(super) fn nobody_answers(answers: &[ServerAnswer]) -> Finding {
+pub(super) fn nobody_answers(answers: &[ServerAnswer]) -> NamedFinding {
     let failed = answers.iter().filter_map(|answer| {
         let reason = answer.status.as_ref().err()?;
         Some(format!("{}: {reason}", answer.address))
@@ -19,14 +19,12 @@ pub(super) fn nobody_answers(answers: &[ServerAnswer]) -> Finding {
         [] => "No server is known.".into(),
         failed => format!("No server answers ({}).", failed.join("; ")),
     };
-    Finding::trouble(
-        what,
-        "Start a server, or give the address of a running one: --connect HOST:PORT.",
-    )
+    Condition::NoServerAnswers
+        .trouble(what, "Start a server, or give the address of a running one: --connect HOST:PORT.")
 }
 
 /// The addresses belong to several clusters, or to servers of several designs.
-pub(super) fn of_different_clusters(said: &[&ClusterStatus]) -> Option<Finding> {
+pub(super) fn of_different_clusters(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let mut kinds: BTreeMap<(&str, &str), BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
         let kind = (status.cluster.as_str(), status.design.as_str());
@@ -39,14 +37,14 @@ pub(super) fn of_different_clusters(said: &[&ClusterStatus]) -> Option<Finding> 
         format!("{}: cluster {cluster}, design {design}", names(nodes))
     });
     let parts: Vec<String> = parts.collect();
-    Some(Finding::trouble(
+    Some(Condition::SeveralClusters.trouble(
         format!("These servers are not one cluster ({}).", parts.join("; ")),
         "Name the servers of one cluster only, or give them the same --cluster and --design.",
     ))
 }
 
 /// The servers belong to clusters with the same name that were founded separately. Only those of the design `ring` can merge.
-fn of_same_name(said: &[&ClusterStatus]) -> Option<Finding> {
+fn of_same_name(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let mut clusters: BTreeMap<&ClusterId, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said.iter().filter(|status| status.order.is_some()) {
         if let Some(id) = &status.cluster_id {
@@ -56,7 +54,7 @@ fn of_same_name(said: &[&ClusterStatus]) -> Option<Finding> {
     let parts = clusters.into_iter().map(|(id, nodes)| format!("{}: id {id}", names(nodes)));
     let parts: Vec<String> = parts.collect();
     (parts.len() > 1).then(|| {
-        Finding::trouble(
+        Condition::SeveralClusters.trouble(
             format!("These servers are not one cluster, but have the same --cluster ({}).", parts.join("; ")),
             "To move a server to the other cluster, start it with an empty data folder, and add it: roundtable member add. The \
              messages of its own cluster stay behind.",
@@ -72,15 +70,13 @@ fn here<'a>(said: &[&'a ClusterStatus]) -> BTreeSet<&'a NodeId> {
 }
 
 /// Designs `sequencer` and `raft`: there must be a leader, hence a majority.
-pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
+pub(super) fn of_one_order(said: &[&ClusterStatus]) -> NamedFinding {
     let founded = said.iter().find(|status| !voters(status).is_empty());
     let Some(founded) = founded else {
         let waits_for = said.iter().find_map(|status| status.order.as_ref()?.waits_for.clone());
         let why = waits_for.unwrap_or_else(|| "the cluster is not founded".into());
-        return Finding::trouble(
-            format!("Nobody can write yet: {why}."),
-            "Start the missing servers.",
-        );
+        return Condition::NotFounded
+            .trouble(format!("Nobody can write yet: {why}."), "Start the missing servers.");
     };
     // The server with the latest term knows the current leader.
     let newest = said.iter().filter(|status| status.leader.is_some()).max_by_key(|s| s.term);
@@ -112,10 +108,11 @@ pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
             "Nobody can write now: {voters_here}, but {} cannot store messages.",
             names(stuck)
         );
-        return Finding::trouble(what, "Repair the disks that are named below.");
+        return Condition::NoMajorityStores.trouble(what, "Repair the disks that are named below.");
     }
     let leads = format!("{} leads in term {}, {voters_here}", names(&newest.leader), newest.term);
-    no_new_rooms(said).unwrap_or_else(|| Finding::fine(format!("You can write: {leads}.")))
+    no_new_rooms(said)
+        .unwrap_or_else(|| Condition::Writable.fine(format!("You can write: {leads}.")))
 }
 
 /// How many of `all` voters are `present`, and which ones are up with an `empty` disk.
@@ -132,19 +129,19 @@ fn count_voters(present: &[&NodeId], empty: &[&NodeId], all: usize) -> String {
 }
 
 /// A server would refuse a new room. Every verdict that says "You can write" has checked this.
-fn no_new_rooms(said: &[&ClusterStatus]) -> Option<Finding> {
+fn no_new_rooms(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let mut sites = said.iter().filter_map(|status| status.operation.sites.as_ref());
     if let Some(site) =
         sites.find(|it| matches!(it.standing, Standing::Restored | Standing::Removed))
     {
-        return Some(Finding::trouble(
+        return Some(Condition::SiteReadOnly.trouble(
             format!("Nobody can write at the site {}.", site.name),
             "The reason is below.",
         ));
     }
     let mut rooms = said.iter().filter_map(|status| status.limits.get("rooms"));
     if let Some(full) = rooms.find(|rooms| rooms.now >= rooms.most) {
-        return Some(Finding::trouble(
+        return Some(Condition::RoomLimit.trouble(
             format!("No room can be made: the cluster has reached its limit of {}.", full.most),
             "The rooms that exist still work. For more, raise --rooms-max on all servers.",
         ));
@@ -160,7 +157,7 @@ fn no_new_rooms(said: &[&ClusterStatus]) -> Option<Finding> {
         [] => "No room can be made now".into(),
         _ => format!("New rooms work only on {}", names(others)),
     };
-    Some(Finding::trouble(
+    Some(Condition::NoNewRooms.trouble(
         format!("{place}: {}.", reasons.join("; ")),
         "Servers find a leader within seconds, and clients move to a server that has one. If this persists, see below.",
     ))
@@ -185,7 +182,7 @@ fn most_have_lost_their_logs(
     said: &[&ClusterStatus],
     with_log: &[&NodeId],
     voters: usize,
-) -> Finding {
+) -> NamedFinding {
     let have = if with_log.len() == 1 { "has" } else { "have" };
     let what = format!(
         "Nobody can write: of {voters} voters only {} still {have} the log, which is no majority.",
@@ -199,10 +196,8 @@ fn most_have_lost_their_logs(
             how_to_recover(node, cluster_id)
         )
     });
-    Finding::trouble(
-        what,
-        recover.unwrap_or_else(|| "Put the data folders of the others back.".into()),
-    )
+    Condition::NoMajority
+        .trouble(what, recover.unwrap_or_else(|| "Put the data folders of the others back.".into()))
 }
 
 /// Continues a sentence. `node` has the best log of the lost cluster `cluster_id`.
@@ -227,10 +222,10 @@ fn nobody_writes(
     majority: usize,
     present: usize,
     missing: &[&NodeId],
-) -> Finding {
+) -> NamedFinding {
     if present >= majority {
         let term = said.iter().map(|status| status.term).max().unwrap_or_default();
-        return Finding::trouble(
+        return Condition::NoLeader.trouble(
             format!(
                 "Nobody can write now: no leader is known after term {term}, although {voters_here}."
             ),
@@ -256,11 +251,11 @@ fn nobody_writes(
         "Nobody can write: there is no majority. {voters_here}, {majority} are needed; missing: {}.",
         names(missing.iter().copied())
     );
-    Finding::trouble(capitalised(&what), remedy)
+    Condition::NoMajority.trouble(capitalised(&what), remedy)
 }
 
 /// Design `ring`: every server accepts messages, but the cluster may be split.
-pub(super) fn of_ring(said: &[&ClusterStatus]) -> Finding {
+pub(super) fn of_ring(said: &[&ClusterStatus]) -> NamedFinding {
     let mut parts: BTreeMap<&NodeId, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
         if let Some(leader) = &status.leader {
@@ -273,7 +268,7 @@ pub(super) fn of_ring(said: &[&ClusterStatus]) -> Finding {
     let term = said.iter().map(|status| status.term).max().unwrap_or_default();
     let mut leaders = parts.iter();
     match (leaders.next(), leaders.next()) {
-        (None, _) => Finding::note(
+        (None, _) => Condition::NoLeader.note(
             "No room can be made now: no leader is known. The rooms that exist still work.".into(),
             "An election takes less than a second. If this persists, the servers cannot reach each other.",
         ),
@@ -282,14 +277,14 @@ pub(super) fn of_ring(said: &[&ClusterStatus]) -> Finding {
                 1 => "one server is".into(),
                 here => format!("{here} servers are"),
             };
-            Finding::fine(format!("You can write: {leader} leads in term {term}, {servers} up."))
+            Condition::Writable.fine(format!("You can write: {leader} leads in term {term}, {servers} up."))
         }
         _ => {
             let part = |(leader, nodes): (&&NodeId, &BTreeSet<&NodeId>)| {
                 format!("{} with leader {leader}", names(nodes.iter().copied()))
             };
             let parts: Vec<String> = parts.iter().map(part).collect();
-            Finding::trouble(
+            Condition::ClusterSplit.trouble(
                 format!(
                     "You can write, but the cluster is split into {} partitions: {}. Each partition continues \
                      separately.",

@@ -34,6 +34,8 @@ PROMETHEUS = "127.0.0.1:9090"
 # The firewall recognises a server by its group, which has the number of its port.
 CUT_OFF_N3 = """table ip cut { chain out { type filter hook output priority 0;
     meta skgid 7003 tcp dport { 7001, 7002 } drop; meta skgid { 7001, 7002 } tcp dport 7003 drop; }; }"""
+# The servers of this test have tiny disks and room for two rooms, so these findings are always true.
+OF_SMALL_SERVERS = ("disk_fills", "room_limit")
 processes, faults = {}, {}
 
 
@@ -105,6 +107,7 @@ def leader():
 def alerts(*states):
     """The name and the instance of each alert in one of these states."""
     found = json.loads(get(PROMETHEUS, "/api/v1/alerts"))["data"]["alerts"]
+    found = [alert for alert in found if alert["labels"].get("name") not in OF_SMALL_SERVERS]
     return {(it["labels"]["alertname"], it["labels"].get("instance")) for it in found if it["state"] in states}
 
 
@@ -237,6 +240,15 @@ def the_mail_server_is_down(fires):
     run("roundtable", "user", "add", "anna", "--mail", "anna@chat.test", *operator)
     fires()
     run("roundtable", "settings", "set", "smtp-server=none", *operator)
+
+
+@fault("NeedsAction")
+def the_backups_lose_their_place(fires):
+    operator = ["--key-file", "key", "--connect", EVERYONE]
+    run("roundtable", "settings", "set", f"backup-to={os.path.abspath('backups')}", *operator)
+    run("roundtable", "settings", "unset", "backup-to", "--yes", *operator)
+    fires()
+    run("roundtable", "settings", "set", "backup-to=none", *operator)
 
 
 @fault("SiteUnreachable")

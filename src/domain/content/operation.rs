@@ -1,6 +1,6 @@
 //! The part of STATUS about what surrounds a server: its disk, its bucket, its backups and other sites.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +28,9 @@ pub(crate) struct Operation {
     /// For this server's metrics: how many entries it could not decode since it loaded its state.
     #[serde(skip)]
     pub(crate) unreadable_entries: u64,
+    /// For this server's metrics: the name of each finding of `explain` in this status, and whether it needs action.
+    #[serde(skip)]
+    pub(crate) findings: BTreeMap<String, bool>,
     /// The name of the team, for the login page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team: String,

@@ -26,6 +26,10 @@ pub(super) fn text(status: &ClusterStatus) -> String {
         let count = status.servers.iter().filter(|server| server.state == state).count();
         page.line("known_servers", &[("state", name)], count);
     }
+    page.head("finding", "gauge", "What roundtable explain finds in this server's status.");
+    for (name, needs_action) in &status.operation.findings {
+        page.line("finding", &[("name", name), ("needs_action", &needs_action.to_string())], 1);
+    }
     page.add_log(status);
     page.add_operation(status);
     status.operation.sites.iter().for_each(|sites| page.add_sites(sites));

@@ -10,6 +10,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::login::RefusedSignOn;
 use crate::domain::content::operation::Operation;
 use crate::domain::content::{ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus};
+use crate::explain::own_findings;
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
@@ -146,6 +147,8 @@ impl ServerNode {
     pub(crate) fn status_without_rooms(&self, step: &Step) -> ClusterStatus {
         let hidden_rooms = Some(self.count_rooms() as u64);
         let mut status = ClusterStatus { hidden_rooms, ..self.status_with(Vec::new(), step) };
+        // Some findings follow from the settings, which are hidden next.
+        status.operation.findings = own_findings(&status);
         hide_digest(&mut status);
         hide_refusals(&mut status, u64::MAX);
         status

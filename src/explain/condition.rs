@@ -1,0 +1,123 @@
+//! The names of findings. People's alerts match them in the metric `roundtable_finding`, so a released variant keeps its name.
+
+use serde::Serialize;
+
+use super::{Finding, Weight};
+
+/// What a finding is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Condition {
+    // Whether people can write.
+    Writable,
+    NoServerAnswers,
+    SeveralClusters,
+    NotFounded,
+    NoMajority,
+    NoMajorityStores,
+    NoLeader,
+    NoNewRooms,
+    RoomLimit,
+    ClusterSplit,
+    SiteReadOnly,
+    // Servers.
+    ServerSilent,
+    ServerDead,
+    ServerWaits,
+    ServerAlone,
+    ServerLags,
+    FormerMember,
+    OtherLeader,
+    LinkDown,
+    PortClosed,
+    DiskFull,
+    DiskSlow,
+    ClocksDiffer,
+    TimeUnsynchronised,
+    // Messages and files.
+    StatesDiffer,
+    MessageHeldBack,
+    MessageUnacknowledged,
+    FilesMissing,
+    FilesUnmoved,
+    // Risks.
+    TwoVoters,
+    TooFewVoters,
+    DiskFills,
+    BackupFailing,
+    BackupsEnded,
+    PlaceShared,
+    UpgradeUnfinished,
+    // Settings, and the services that they name.
+    SettingsDiffer,
+    SettingsWait,
+    SettingUnusable,
+    RetentionUnknown,
+    RetentionOfFormerSite,
+    BucketUnusable,
+    MailFailing,
+    MailRefused,
+    PushFailing,
+    SignOnFailing,
+    SignOnRefused,
+    // Sites.
+    SiteLinked,
+    SiteCatchesUp,
+    SiteRestored,
+    SiteRemoved,
+    SiteUnreachable,
+    SiteLinkIndirect,
+    SiteLags,
+    // What a browser gets.
+    AddressUnserved,
+    AddressPortUnserved,
+    CertificateOrderFailing,
+    CertificateUnchecked,
+    CertificateUntrusted,
+    CertificateLacksName,
+    CertificateExpires,
+}
+
+impl Condition {
+    /// The name in the metric, such as `two_voters`.
+    pub(super) fn name(self) -> String {
+        serde_json::json!(self).as_str().unwrap_or_default().into()
+    }
+
+    pub(super) fn fine(self, what: String) -> NamedFinding {
+        NamedFinding { condition: self, weight: Weight::Fine, what, remedy: None }
+    }
+
+    pub(super) fn note(self, what: String, remedy: &str) -> NamedFinding {
+        NamedFinding { condition: self, weight: Weight::Note, what, remedy: Some(remedy.into()) }
+    }
+
+    pub(super) fn trouble(self, what: String, remedy: impl Into<String>) -> NamedFinding {
+        NamedFinding { condition: self, weight: Weight::Trouble, what, remedy: Some(remedy.into()) }
+    }
+}
+
+/// A [`Finding`] with its condition, for which the released struct has no field.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NamedFinding {
+    pub(crate) condition: Condition,
+    pub(crate) weight: Weight,
+    pub(crate) what: String,
+    pub(crate) remedy: Option<String>,
+}
+
+impl NamedFinding {
+    /// Whether `explain --check` fails, and the alert fires. Notes about what passes in a moment, such as a lag, do not count.
+    pub(crate) fn needs_action(&self) -> bool {
+        use Condition::{FilesMissing, FilesUnmoved, NoLeader, TwoVoters, UpgradeUnfinished};
+        self.weight == Weight::Trouble
+            || matches!(
+                self.condition,
+                NoLeader | TwoVoters | FilesMissing | FilesUnmoved | UpgradeUnfinished
+            )
+    }
+
+    pub(crate) fn unnamed(self) -> Finding {
+        Finding { weight: self.weight, what: self.what, remedy: self.remedy }
+    }
+}
