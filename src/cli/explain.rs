@@ -24,6 +24,8 @@ use crate::network::tls::inspection::inspect;
 use crate::threads::Threads;
 use crate::visible::visible;
 
+mod chat_address;
+
 /// How long all answers together may take. The limit for each server is shorter.
 const ANSWERS_LIMIT: Duration = Duration::from_secs(10);
 
@@ -40,7 +42,8 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let mut findings = diagnose(&answers);
     let said: Vec<_> = said.collect();
     findings.extend(look_as_browser(&said));
-    findings.extend(said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref())));
+    let former = said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref()));
+    findings.extend(former.or_else(|| chat_address::try_it(&said, tls.as_ref())));
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     let must_act = findings.iter().any(NamedFinding::needs_action);
     let findings: Vec<_> = findings.into_iter().map(NamedFinding::unnamed).collect();
@@ -62,7 +65,7 @@ pub(super) fn try_former_address(
     let former = original.addresses.get(&format!("{host}:{port}"))?;
     let is_own = status.servers.iter().any(|server| *server.address == **former)
         || fetch_status(former, "", tls).is_ok_and(|found| found.cluster_id == status.cluster_id);
-    (!is_own).then(|| address::of_original(former))
+    (!is_own).then(|| address::unserved(former))
 }
 
 /// Connects to `servers` at their addresses as a browser would, if one of them has a public certificate.

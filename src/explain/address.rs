@@ -1,12 +1,38 @@
 //! Findings about the chat's address, which people open.
 
+use std::net::IpAddr;
+
 use super::{Condition, NamedFinding};
 use crate::domain::content::ClusterStatus;
 use crate::input::address::TypedAddress;
 
+/// The domains of RFC 2606, which the public DNS never leads to a chat.
+const RESERVED: [&str; 6] =
+    ["test", "example", "invalid", "example.com", "example.net", "example.org"];
+
+/// What a try of the chat's address has met. Of a name with several IP addresses, the greatest counts.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Met {
+    /// This computer could not try, for this reason.
+    Untried(String),
+    /// The machine has refused the connection.
+    Refusal,
+    /// No reply came, as behind a firewall.
+    Silence,
+    /// A program accepts connections, but gives no status.
+    OtherProgram,
+    OtherChat,
+    ThisChat,
+}
+
 /// The host and port of the chat's address, unless a proxy answers there.
 pub(crate) fn of_chat(status: &ClusterStatus) -> Option<(String, u16)> {
-    let url = status.operation.chat_url.as_ref().filter(|_| !status.operation.has_proxy)?;
+    opened(status).filter(|_| !status.operation.has_proxy)
+}
+
+/// The host and port that people open.
+pub(crate) fn opened(status: &ClusterStatus) -> Option<(String, u16)> {
+    let url = status.operation.chat_url.as_ref()?;
     let TypedAddress { host, port, .. } = TypedAddress::parse(url).ok()?;
     Some((host, port.unwrap_or(if url.starts_with("https:") { 443 } else { 80 })))
 }
@@ -24,10 +50,92 @@ pub(crate) fn wrong_port(status: &ClusterStatus) -> Option<NamedFinding> {
     })
 }
 
-/// The chat's address is that of a server of the original chat, and does not lead to this chat.
-pub(crate) fn of_original(address: &str) -> NamedFinding {
+/// The chat's `address` is known not to lead to this chat.
+pub(crate) fn unserved(address: &str) -> NamedFinding {
     Condition::AddressUnserved.trouble(
         format!("The chat's address leads to {address}, where this chat does not answer."),
         "Let that name lead to a server of this chat, or change the address: roundtable settings set chat-url URL",
     )
+}
+
+/// Why a try of `host` from this computer would prove nothing about the chat of `status`.
+pub(crate) fn why_not_to_try(host: &str, status: &ClusterStatus) -> Option<&'static str> {
+    let name = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
+    if RESERVED.iter().any(|domain| name.ends_with(&format!(".{domain}"))) {
+        return Some("the name is reserved for examples and tests");
+    }
+    // As with a tunnel, or with the published port of a container.
+    let mut hosts = status.servers.iter().filter_map(|server| server.address.rsplit_once(':'));
+    (is_loopback(host) && !hosts.all(|(host, _)| is_loopback(host)))
+        .then_some("it means another machine on each computer")
+}
+
+fn is_loopback(host: &str) -> bool {
+    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    ip.map_or(host.eq_ignore_ascii_case("localhost"), |ip| ip.is_loopback())
+}
+
+/// The finding after a try of the chat's `address` has `met` something. Only a definite answer makes the check fail.
+pub(crate) fn judge(address: &str, met: Met, has_proxy: bool) -> Option<NamedFinding> {
+    let reason = match met {
+        Met::ThisChat => return None,
+        Met::OtherProgram if has_proxy => return None,
+        Met::Refusal | Met::OtherChat => return Some(unserved(address)),
+        Met::Untried(reason) => reason,
+        Met::Silence => "no reply comes".into(),
+        Met::OtherProgram => "a program answers there, but not as a server of this chat".into(),
+    };
+    Some(Condition::AddressUnchecked.note(
+        format!("This computer cannot tell whether the chat opens at {address}: {reason}."),
+        "Open it in a browser. If the address is wrong: roundtable settings set chat-url URL",
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::content::{Liveness, ServerStatus};
+
+    #[test]
+    fn reserved_names_and_the_loopback_of_another_computer_are_not_tried() {
+        for (host, server, is_tried) in [
+            ("chat.example.org", "10.0.0.1:443", false),
+            ("Example.COM.", "10.0.0.1:443", false),
+            ("chat.test", "10.0.0.1:443", false),
+            ("a.example", "10.0.0.1:443", false),
+            ("a.invalid", "10.0.0.1:443", false),
+            ("chat.latest", "10.0.0.1:443", true),
+            ("my-example.org", "10.0.0.1:443", true),
+            ("localhost", "127.0.0.2:7001", true),
+            ("localhost", "n1:7001", false),
+            ("[::1]", "10.0.0.1:443", false),
+        ] {
+            let servers = vec![ServerStatus {
+                id: "n1".into(),
+                address: server.into(),
+                state: Liveness::Alive,
+                last_heartbeat_ms: None,
+                healthy: None,
+            }];
+            let status = ClusterStatus { servers, ..ClusterStatus::default() };
+            assert_eq!(why_not_to_try(host, &status).is_none(), is_tried, "{host} {server}");
+        }
+    }
+
+    #[test]
+    fn only_a_definite_answer_needs_action() {
+        for (met, has_proxy, needs_action) in [
+            (Met::ThisChat, false, None),
+            (Met::OtherProgram, true, None),
+            (Met::OtherProgram, false, Some(false)),
+            (Met::Silence, false, Some(false)),
+            (Met::Untried("the name is unknown".into()), false, Some(false)),
+            (Met::Refusal.max(Met::Silence), false, Some(false)),
+            (Met::Refusal, true, Some(true)),
+            (Met::OtherChat, false, Some(true)),
+        ] {
+            let finding = judge("h:443", met.clone(), has_proxy);
+            assert_eq!(finding.map(|finding| finding.needs_action()), needs_action, "{met:?}");
+        }
+    }
 }

@@ -69,6 +69,7 @@ pub(crate) enum Condition {
     SiteLinkIndirect,
     SiteLags,
     // What a browser gets.
+    AddressUnchecked,
     AddressUnserved,
     AddressPortUnserved,
     CertificateOrderFailing,

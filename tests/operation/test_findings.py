@@ -1,10 +1,11 @@
 """What `explain --check` and the metric of findings say about running machines."""
 
 import re
+import socket
 
 from tests.harness.browser import DIRECT
 from tests.harness.machines import Machine, MachineCase, tokens_in
-from tests.harness.servers import until
+from tests.harness.servers import free_port, until
 
 
 def needing_action(machine: Machine) -> set[str]:
@@ -28,3 +29,25 @@ class Findings(MachineCase):
         first.operate("settings", "unset", "backup-to", "--yes")
         until("the backups are missed", lambda: needing_action(third) == {"backups_ended"})
         first.operate("explain", "--check", code=1)
+
+    def test_the_check_fails_if_the_address_is_known_to_miss_the_chat(self) -> None:
+        chat, spare = self.machines(2)
+        chat.set_up("init")
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+
+        def explain(address: str, code: int) -> str:
+            chat.operate("settings", "set", "chat-url", f"https://{address}/", "--yes")
+            return chat.operate("explain", "--check", code=code).stdout
+
+        self.assertIn(f"leads to {spare.address}", explain(spare.address, code=1))
+        self.assertIn("where this chat does not answer", explain(f"localhost:{free_port()}", code=1))
+        self.assertNotIn("chat-url", explain(f"localhost:{chat.port}", code=0))
+        self.assertIn("a program answers there", explain(f"127.0.0.1:{silent.getsockname()[1]}", code=0))
+        self.assertIn("the name is reserved", explain("chat.example.org", code=0))
+
+        # A restored copy has the same key, but is another chat.
+        place = self.folder()
+        chat.operate("settings", "set", "backup-to", place)
+        chat.back_up()
+        spare.set_up("init", "--restore", place, "--key-file", chat.key)
+        self.assertIn(f"leads to {spare.address}", explain(spare.address, code=1))
