@@ -51,3 +51,9 @@ class Findings(MachineCase):
         chat.back_up()
         spare.set_up("init", "--restore", place, "--key-file", chat.key)
         self.assertIn(f"leads to {spare.address}", explain(spare.address, code=1))
+
+    def test_no_alarm_follows_a_join(self) -> None:
+        first, *others = self.machines(3)
+        for machine, token in zip(others, tokens_in(first.set_up("init")), strict=True):
+            machine.set_up("join", token)
+            self.assertNotIn("accepts no new connections", first.operate("explain").stdout)

@@ -72,6 +72,12 @@ impl Failover {
         self.cluster_nodes = nodes;
     }
 
+    /// Whether no check of `node` at `address` has failed last. The checks learn of a new or moved node only in their next round.
+    pub(crate) fn is_healthy(&self, node: &NodeId, address: &str) -> bool {
+        self.healthy_nodes.contains(node)
+            || self.cluster_nodes.get(node).is_none_or(|known| known != address)
+    }
+
     /// Handles the result of a check of `node` at `address`: `alive` if the port accepted the connection. Ignored if
     /// the node has left or moved since the check began.
     pub fn checked(&mut self, node: &NodeId, address: &str, alive: bool) {
@@ -117,6 +123,15 @@ mod tests {
             failover.checked(&"n2".into(), "h:2", alive);
             assert_eq!(healthy(&failover), &["n2", "n3"][usize::from(!alive)..]);
         }
+    }
+
+    #[test]
+    fn a_node_that_joins_or_moves_between_two_rounds_is_healthy() {
+        let mut failover = failover();
+        failover.checked(&"n3".into(), "h:3", false);
+        assert!(!failover.is_healthy(&"n3".into(), "h:3"));
+        assert!(failover.is_healthy(&"n3".into(), "h:33"));
+        assert!(failover.is_healthy(&"n4".into(), "h:4"));
     }
 
     #[test]

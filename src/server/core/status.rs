@@ -47,7 +47,7 @@ impl Core {
                 .failure_detector
                 .last_heartbeat(id, step.now)
                 .and_then(|silence| u64::try_from(silence.as_millis()).ok()),
-            healthy: self.failover.as_ref().map(|failover| failover.healthy_nodes.contains(id)),
+            healthy: self.failover.as_ref().map(|failover| failover.is_healthy(id, &info.address)),
         });
         let mut servers: Vec<ServerStatus> = std::iter::once(me).chain(others).collect();
         servers.sort_by(|a, b| a.id.cmp(&b.id));
