@@ -215,15 +215,11 @@ pub(super) fn await_orders(servers: &Servers) -> Result<ClusterStatus, QueryErro
     loop {
         let (status, is_done) = servers.ask(|address, tls| {
             let status = fetch_status(address, "", tls)?;
-            let is_shown = |it: &NameStatus| {
-                it.until_ms
-                    .is_none_or(|ms| inspect(address, &it.name).is_ok_and(|it| it.valid.end == ms))
-            };
             let is_done = status.operation.acme.as_ref().is_none_or(|acme| {
                 for it in
                     acme.names.iter().filter(|it| acme.left_to.is_some() || it.next_ms.is_some())
                 {
-                    if !done.contains(&it.name) && is_shown(it) {
+                    if !done.contains(&it.name) && is_shown(address, it) {
                         done.insert(it.name.clone());
                     }
                 }
@@ -239,6 +235,12 @@ pub(super) fn await_orders(servers: &Servers) -> Result<ClusterStatus, QueryErro
         }
         std::thread::sleep(LOOK);
     }
+}
+
+/// Whether the server at `address` shows browsers the certificate that the chat holds for `name`, if it holds one.
+pub(super) fn is_shown(address: &str, name: &NameStatus) -> bool {
+    name.until_ms
+        .is_none_or(|ms| inspect(address, &name.name).is_ok_and(|sight| sight.valid.end == ms))
 }
 
 /// Prints the state of each name. Returns those whose order has not succeeded.

@@ -125,7 +125,7 @@ class Orders(MachineCase):
         set_up(machine, "init")
         self.assertEqual(self.pebble.count_orders() - before, 5 + 1, "the machine's own name needs one")
         self.assertRegex(machine.operate("explain", "--check", code=1).stdout, f"DNS record of {CHAT}.*port 443.*is in [56]. min")
-        until("the old one is shown", lambda: self.shown(machine) == old)
+        self.assertEqual(self.shown(machine), old)
 
         said = machine.operate("certificates", "start", "--domain", "other.test", *again[2:], code=1)
         self.assertRegex(said.stderr, "other.test got no new certificate.*resolve")

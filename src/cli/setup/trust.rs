@@ -1,14 +1,14 @@
 //! How browsers come to trust a machine that is set up: by ordered certificates, by the operator's files, or by the cluster's own authority.
 
 use super::machine::HTTPS_PORT;
-use super::{InitArgs, Installation, MachineArgs, own_server, patiently};
-use crate::cli::certificates::{await_orders, send, tell};
+use super::{InitArgs, Installation, MachineArgs, not_yet, own_server, patiently};
+use crate::cli::certificates::{await_orders, is_shown, send, tell};
 use crate::cli::connect::Servers;
 use crate::cli::explain::look_as_browser;
 use crate::cli::output::say;
 use crate::cli::page_link::page_of;
 use crate::cli::warn;
-use crate::client::fetch_status;
+use crate::client::{QueryError, fetch_status};
 use crate::domain::Key;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{CertificateRequest, Plan, name_at};
@@ -82,7 +82,7 @@ pub(super) fn establish(
     if let Some(plan) = plan {
         return order(install, own, Some(plan.domain.clone()), &CertificateRequest::Start(plan));
     }
-    let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
+    let status = await_held(own)?;
     if status.operation.acme.is_some() {
         say!("");
         tell(&status);
@@ -124,6 +124,22 @@ pub(super) fn extend(
         ));
     }
     Ok(())
+}
+
+/// Waits until the server shows the valid certificates that the chat holds. It loads them a moment after it takes clients.
+fn await_held(own: &Servers) -> Result<ClusterStatus, QueryError> {
+    patiently(|| {
+        let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
+        let names = status.operation.acme.iter().flat_map(|acme| &acme.names);
+        let mut valid = names.filter(|name| name.until_ms > status.clock_ms);
+        match valid.find(|name| !is_shown(&own.addresses[0], name)) {
+            Some(late) => Err(not_yet(format!(
+                "the server runs, but does not show its certificate for {}; see roundtable explain",
+                late.name
+            ))),
+            None => Ok(status),
+        }
+    })
 }
 
 /// Sends `request`, and fails unless `domain` and this machine's name then have their certificates.
