@@ -138,7 +138,7 @@ fn faults_of(
     let (Sight { issuer, valid, .. }, acme) = (sight, status.operation.acme.as_ref());
     let remedy = match acme {
         None => {
-            "Give each server a valid one in --tls-cert, or let the chat order its own: roundtable certificates start"
+            "Give each server a valid one in --tls-cert, or let the chat order its own: roundtable certificates start --domain NAME --accept-terms"
         }
         Some(_) if public_name(name).is_none() => {
             "Only a name in the DNS gets one. Put such a name into that server's --advertise, so that an open page can move there."

@@ -49,7 +49,7 @@ fn filling_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     (disk.free_mib < (disk.size_mib / 10).clamp(512, 10 * 1024)).then(|| {
         Condition::DiskFills.trouble(
             format!("The disk of {node} has {free} of {size} left. Uploads stop at 256 MiB, and messages when it is full."),
-            "Free space or enlarge the disk. --files-at moves files to an object store, and --retain limits the history.",
+            "Free space or enlarge the disk. To move files to an object store: roundtable settings set files-at=s3://BUCKET s3-endpoint=URL s3-credentials=FILE. To limit the history: roundtable settings set retain DURATION",
         )
     })
 }

@@ -70,7 +70,8 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
         let dead_for: Vec<&NodeId> = dead.map(|(by, _)| *by).collect();
         // Both need a majority.
         let replace = said.iter().any(|status| status.order.is_some() && status.leader.is_some()).then(|| format!(
-            " If it is gone for good, let a new machine join with --replace {id}, or run: roundtable member remove {id}"
+            " If it is gone for good, get a token from roundtable invite --server, and run on a new machine: roundtable join TOKEN \
+             --replace {id}. To go on without it: roundtable member remove {id}"
         ));
         let replace = replace.unwrap_or_default();
         all.push(if is_no_member(said, id) {

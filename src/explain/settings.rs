@@ -31,7 +31,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         if !report.unheard.is_empty() {
             findings.push(Condition::RetentionUnknown.note(
                 format!("Old messages stay for now: {node} does not know what {} would keep.", names(&report.unheard)),
-                "Start or upgrade those servers, or give the chat its own retain and retain-room: roundtable settings set",
+                "Start or upgrade those servers, or give the chat its own retention: roundtable settings set retain=VALUE retain-room=VALUE",
             ));
         }
     }

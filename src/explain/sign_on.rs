@@ -46,7 +46,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
                 "{} and {} differ in --passwords or --oidc-issuer.",
                 pair[0].node, pair[1].node
             ),
-            "Give all servers the same values: a client can choose its server.",
+            "A client can choose its server, so give all the same values: roundtable settings set passwords=VALUE oidc-issuer=URL",
         )
     });
     failing.chain(differing).collect()

@@ -56,7 +56,7 @@ fn of_same_name(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     (parts.len() > 1).then(|| {
         Condition::SeveralClusters.trouble(
             format!("These servers are not one cluster, but have the same --cluster ({}).", parts.join("; ")),
-            "To move a server to the other cluster, start it with an empty data folder, and add it: roundtable member add. The \
+            "To move a server to the other cluster, start it with an empty data folder, and add it: roundtable member add ID. The \
              messages of its own cluster stay behind.",
         )
     })

@@ -43,7 +43,7 @@ class Machines(MachineCase):
         for name, reason in [("n3", "still runs"), ("n9", "has n1, n2, n3")]:
             self.assertIn(reason, new.set_up("join", token, "--replace", name, code=2).stderr)
         dead.close()
-        until("explain has the remedy", lambda: "--replace n3" in first.operate("explain").stdout)
+        until("explain has the remedy", lambda: "roundtable join TOKEN --replace n3" in first.operate("explain").stdout)
         self.assertRegex(first.set_up("init").stdout, "2 of 3 voters are up: the chat survives no further failure.\nn3 is down")
         self.assertIn("--replace n3", first.operate("invite", "--server").stderr)
         for _ in range(2):
@@ -107,4 +107,4 @@ class Machines(MachineCase):
         self.assertNotIn("trust", said)
         self.assertIn("this machine has none", second.set_up("join", token_of(first)).stderr)
         self.assertIn("only valid for other.test", third.set_up("join", token_of(first), *certificate("other.test", 90)).stderr)
-        self.assertIn("chat.test on n2 is not public", first.operate("explain").stdout)
+        self.assertRegex(first.operate("explain").stdout, "chat.test on n2 is not public.*\n.*certificates start --domain NAME --accept-terms")

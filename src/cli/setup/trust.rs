@@ -118,7 +118,7 @@ pub(super) fn extend(
         warn_as_browser(own, &own.ask(|address, tls| fetch_status(address, "", tls))?);
     } else if other.certificate_expires_ms.is_some() {
         warn(&format!(
-            "{} has a public certificate, and this machine has none, so browsers warn here. Put --tls-cert and --tls-key into {} and restart it, or let the chat order its own: roundtable certificates start",
+            "{} has a public certificate, and this machine has none, so browsers warn here. Put --tls-cert and --tls-key into {} and restart it, or let the chat order its own: roundtable certificates start --domain NAME --accept-terms",
             other.node,
             install.settings_file().display()
         ));
