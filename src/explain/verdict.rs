@@ -193,7 +193,7 @@ fn most_have_lost_their_logs(
     let recover = best(&able).map(|(node, cluster_id)| {
         format!(
             "If the others have older folders or backups, put these back. Otherwise {}",
-            how_to_recover(node, cluster_id)
+            how_to_recover(node, *cluster_id)
         )
     });
     Condition::NoMajority
@@ -201,7 +201,7 @@ fn most_have_lost_their_logs(
 }
 
 /// Continues a sentence. `node` has the best log of the lost cluster `cluster_id`.
-fn how_to_recover(node: &NodeId, cluster_id: &ClusterId) -> String {
+fn how_to_recover(node: &NodeId, cluster_id: ClusterId) -> String {
     format!(
         "stop all servers but {node}, and run on its machine: roundtable recover (add the --dir of init or join, if there was one). \
          If you start {node} by hand, restart it with the same flags as: roundtable server --recover {cluster_id}"
@@ -244,7 +244,7 @@ fn nobody_writes(
     if let Some((node, cluster_id)) = best(said) {
         remedy = format!(
             "{remedy} If their disks are lost for good, {}",
-            how_to_recover(node, cluster_id)
+            how_to_recover(node, *cluster_id)
         );
     }
     let what = format!(
