@@ -16,7 +16,7 @@ pub(crate) enum Met {
     /// This computer could not try, for this reason.
     Untried(String),
     /// The machine has refused the connection.
-    Refusal,
+    Refused,
     /// No reply came, as behind a firewall.
     Silence,
     /// A program accepts connections, but gives no status.
@@ -80,7 +80,7 @@ pub(crate) fn judge(address: &str, met: Met, has_proxy: bool) -> Option<NamedFin
     let reason = match met {
         Met::ThisChat => return None,
         Met::OtherProgram if has_proxy => return None,
-        Met::Refusal | Met::OtherChat => return Some(unserved(address)),
+        Met::Refused | Met::OtherChat => return Some(unserved(address)),
         Met::Untried(reason) => reason,
         Met::Silence => "no reply comes".into(),
         Met::OtherProgram => "a program answers there, but not as a server of this chat".into(),
@@ -130,8 +130,8 @@ mod tests {
             (Met::OtherProgram, false, Some(false)),
             (Met::Silence, false, Some(false)),
             (Met::Untried("the name is unknown".into()), false, Some(false)),
-            (Met::Refusal.max(Met::Silence), false, Some(false)),
-            (Met::Refusal, true, Some(true)),
+            (Met::Refused.max(Met::Silence), false, Some(false)),
+            (Met::Refused, true, Some(true)),
             (Met::OtherChat, false, Some(true)),
         ] {
             let finding = judge("h:443", met.clone(), has_proxy);

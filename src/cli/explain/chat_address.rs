@@ -50,7 +50,7 @@ fn try_socket(socket: SocketAddr, status: &ClusterStatus, tls: Option<&ClientTls
     let address = socket.to_string();
     if let Err(error) = connect(&address) {
         return match error.kind() {
-            ErrorKind::ConnectionRefused => Met::Refusal,
+            ErrorKind::ConnectionRefused => Met::Refused,
             ErrorKind::TimedOut | ErrorKind::HostUnreachable => Met::Silence,
             _ => Met::Untried(error.to_string()),
         };
