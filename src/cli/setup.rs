@@ -116,7 +116,7 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         return Err(StartError::Usage("--chat and --generation need --restore".into()));
     }
     let plan = args.domain.plan()?;
-    let mut install = Installation::open(args.machine.dir.as_deref())?;
+    let mut install = Installation::for_setup(args.machine.dir.as_deref())?;
     // The variable of this flag may still name the key of another cluster.
     let of_backup =
         args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
@@ -211,7 +211,7 @@ fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
 
 pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     let token: JoinToken = args.token.parse().map_err(|it: &str| StartError::Usage(it.into()))?;
-    let mut install = Installation::open(args.machine.dir.as_deref())?;
+    let mut install = Installation::for_setup(args.machine.dir.as_deref())?;
     let (known, others) = (install.key()?, token.servers()?);
     if known.as_ref().is_some_and(|key| !token.is_of(key)) {
         return Err(install.of_another_chat());

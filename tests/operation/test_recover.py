@@ -82,6 +82,19 @@ class Recover(MachineCase):
         settings = [json.loads(line) for line in third.operate("settings", "--format", "json").stdout.splitlines()]
         self.assertEqual([row["value"] for row in settings if row["name"] == "backup-to"], [str(place)])
 
+    def test_servers_with_new_disks_are_no_majority(self):
+        first, *others = self.found(self.machines(3))
+        for machine in others:
+            machine.close()
+        for machine in others:
+            shutil.rmtree(machine.data)
+            server = self.enterContext(subprocess.Popen([PROGRAM, "server", "--config", machine.folder / "settings.json"], env=ENV, stderr=subprocess.DEVNULL))
+            self.addCleanup(server.kill)
+        until("explain knows of the disks", lambda: "only n1 still has the log" in first.operate("explain").stdout)
+        refused = recover(first, "--yes", code=1)
+        self.assertIn("will be used", refused.stdout)
+        self.assertIn("stop its server, and repeat", refused.stderr)
+
     def test_a_machine_that_is_not_set_up_is_sent_to_init(self):
         (machine,) = self.machines(1)
         self.assertIn("init --restore", recover(machine, code=2).stderr)

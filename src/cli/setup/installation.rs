@@ -102,11 +102,18 @@ impl Installation {
             );
             return Err(StartError::Data { path: install.data(), problem, source: None });
         }
-        if !install.is_new {
-            say!("This machine is set up already.");
-        } else if !install.is_package {
+        if install.is_new && !install.is_package {
             install.set("data", &install.data().to_string_lossy());
             install.set("key-file", &install.key_file().to_string_lossy());
+        }
+        Ok(install)
+    }
+
+    /// [Opens](Self::open) the installation for `init` or `join`.
+    pub(super) fn for_setup(dir: Option<&Path>) -> Result<Self, StartError> {
+        let install = Self::open(dir)?;
+        if !install.is_new {
+            say!("This machine is set up already.");
         }
         Ok(install)
     }

@@ -59,11 +59,13 @@ pub(crate) struct RecoverArgs {
 
 pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError> {
     let (mut install, key) = open(args.dir.as_deref())?;
-    let own = own_server(&install, &key)?;
+    let (own, id) = (own_server(&install, &key)?, install.id()?);
     let answers = search_majority(&install, &own);
-    let working = answers.iter().find(|status| hears_majority(status));
+    let working = answers.iter().find(|status| hears_majority(status, &answers));
     if let Some(working) = working {
-        let is_own = install.id().is_ok_and(|id| id == working.node);
+        let is_own = answers
+            .iter()
+            .any(|status| status.node == id && status.cluster_id == working.cluster_id);
         let unfinished = install.get("recover").and_then(|id| id.parse().ok()).filter(|_| is_own);
         let original = unfinished.ok_or_else(|| refusal_for_majority(working, is_own))?;
         let mut plan = Plan::default();
@@ -71,7 +73,6 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         return plan.carry_out(args.consent, &own, || finish(&mut install, &key, original));
     }
     let newest = copies::newest(&install, &key, &args.from)?;
-    let id = install.id()?;
     answers
         .iter()
         .filter(|status| status.node != id)
@@ -118,7 +119,7 @@ fn search_majority(install: &Installation, own: &Servers) -> Vec<ClusterStatus> 
             answers.iter().any(|other| other.node == *id && other.cluster_id == status.cluster_id)
         };
         let is_certain = |status: &ClusterStatus| {
-            hears_majority(status) && is_majority(status, |id| has_answered(status, id))
+            hears_majority(status, &answers) && is_majority(status, |id| has_answered(status, id))
         };
         if answers.iter().any(is_certain) || Instant::now() >= deadline {
             return answers;
@@ -135,14 +136,20 @@ fn is_majority(status: &ClusterStatus, present: impl Fn(&NodeId) -> bool) -> boo
     })
 }
 
-fn hears_majority(status: &ClusterStatus) -> bool {
-    is_majority(status, |id| {
-        *id == status.node
-            || status
-                .servers
-                .iter()
-                .any(|server| server.id == *id && server.state == Liveness::Alive)
-    })
+/// Only the latest log of a cluster among the `answers` counts. A server with a new disk knows only the founders as voters.
+fn hears_majority(status: &ClusterStatus, answers: &[ClusterStatus]) -> bool {
+    let end =
+        |status: &ClusterStatus| status.order.as_ref().map(|order| (order.last_term, order.last));
+    let is_later =
+        |other: &ClusterStatus| other.cluster_id == status.cluster_id && end(other) > end(status);
+    !answers.iter().any(is_later)
+        && is_majority(status, |id| {
+            *id == status.node
+                || status
+                    .servers
+                    .iter()
+                    .any(|server| server.id == *id && server.state == Liveness::Alive)
+        })
 }
 
 fn refusal_for_majority(working: &ClusterStatus, is_own: bool) -> StartError {
@@ -164,7 +171,7 @@ fn must_be_stopped(other: &ClusterStatus, newest: &ChatCopy) -> Result<(), Start
     let remedy = if (order.last_term, order.last) > newest.end {
         "has more of the chat than this machine; stop this machine's server, and run roundtable recover there"
     } else {
-        "still runs with the old data; stop its server, and repeat this command"
+        "still runs as a member of the old cluster; stop its server, and repeat this command"
     };
     Err(StartError::Other(format!("nothing was changed: {} {remedy}", other.node)))
 }
