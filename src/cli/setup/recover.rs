@@ -19,7 +19,7 @@ use clap::Args;
 use super::copies::{self, ChatCopy};
 use super::installation::unusable;
 use super::{Installation, LOOK, await_clients, conclude, invite_servers, own_server, places};
-use super::{service, settle, start};
+use super::{service, settle, start, trust};
 use crate::cli::Outcome;
 use crate::cli::args::ConnectArgs;
 use crate::cli::backups::take_over_all;
@@ -239,8 +239,9 @@ fn finish(
             "the chat runs, but has not taken over: {error}; fix that, and run: roundtable backups take-over {original}"
         ))
     });
+    let trusted = trust::await_held(&own).map(drop).map_err(StartError::from);
     settle(install, key, &own)?;
     invite_servers(&own, key)?;
     let outcome = conclude(install, &own);
-    taken.and_then(|()| places::confirm(install, &own)).map(|()| outcome)
+    taken.and(trusted).and_then(|()| places::confirm(install, &own)).map(|()| outcome)
 }

@@ -127,7 +127,7 @@ pub(super) fn extend(
 }
 
 /// Waits until the server shows the valid certificates that the chat holds. It loads them a moment after it takes clients.
-fn await_held(own: &Servers) -> Result<ClusterStatus, QueryError> {
+pub(super) fn await_held(own: &Servers) -> Result<ClusterStatus, QueryError> {
     patiently(|| {
         let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
         let names = status.operation.acme.iter().flat_map(|acme| &acme.names);
