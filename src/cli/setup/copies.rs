@@ -1,4 +1,4 @@
-//! The copies of a chat that a machine can [recover](super::recover) from, and how recent each is.
+//! The copies of a chat that a machine can [recover](mod@super::recover) from, and how recent each is.
 
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};

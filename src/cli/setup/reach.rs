@@ -55,7 +55,7 @@ pub(super) fn check(
         return Ok(());
     }
     Err(StartError::Other(format!(
-        "the cluster cannot reach this machine at {address} ({}), so it has not joined. Check the DNS record and the firewall, or give another --advertise. Then repeat this command here, with the same token",
+        "this machine is not reached at {address} ({}), so it has not joined. Check the DNS record and the firewall, or give another --advertise. Then repeat this command here, with the same token",
         faults.join("; ")
     )))
 }

@@ -1,4 +1,4 @@
-//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE, STATUS and COMMAND.
+//! The notices that a client gets only if it has [asked for them](Wishes): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE, STATUS and COMMAND.
 
 use std::collections::{BTreeMap, BTreeSet};
 
