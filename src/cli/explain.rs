@@ -65,7 +65,7 @@ pub(super) fn try_former_address(
     let former = original.addresses.get(&format!("{host}:{port}"))?;
     let is_own = status.servers.iter().any(|server| *server.address == **former)
         || fetch_status(former, "", tls).is_ok_and(|found| found.cluster_id == status.cluster_id);
-    (!is_own).then(|| address::unserved(former))
+    (!is_own).then(|| address::unserved(former, status))
 }
 
 /// Connects to `servers` at their addresses as a browser would, if one of them has a public certificate.

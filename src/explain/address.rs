@@ -45,16 +45,29 @@ pub(crate) fn wrong_port(status: &ClusterStatus) -> Option<NamedFinding> {
     (host.eq_ignore_ascii_case(domain) && !is_served).then(|| {
         Condition::AddressPortUnserved.trouble(
             format!("The chat's address {host} has the port {port}, but no server has that port."),
-            format!("Set the machine up with --advertise NAME:{port}, or change the address: roundtable settings set chat-url URL"),
+            format!("Give a machine that port: roundtable init --move --advertise NAME:{port}. Or change the address: roundtable settings set chat-url URL"),
         )
     })
 }
 
 /// The chat's `address` is known not to lead to this chat.
-pub(crate) fn unserved(address: &str) -> NamedFinding {
+pub(crate) fn unserved(address: &str, status: &ClusterStatus) -> NamedFinding {
     Condition::AddressUnserved.trouble(
         format!("The chat's address leads to {address}, where this chat does not answer."),
-        "Let that name lead to a server of this chat, or change the address: roundtable settings set chat-url URL",
+        remedy_for_unserved(status),
+    )
+}
+
+/// Proposes the address of the server of `status`. Only the operator knows the address of a proxy.
+pub(crate) fn remedy_for_unserved(status: &ClusterStatus) -> String {
+    let own = status.servers.iter().find(|server| server.id == status.node);
+    let scheme = status.operation.chat_url.as_ref().and_then(|url| url.split_once("://"));
+    let url = match own.zip(scheme).filter(|_| !status.operation.has_proxy) {
+        Some((own, (scheme, _))) => format!("{scheme}://{}/", own.address),
+        None => "URL".into(),
+    };
+    format!(
+        "Let that name lead to a server of this chat, or change the address: roundtable settings set chat-url {url}"
     )
 }
 
@@ -76,11 +89,11 @@ fn is_loopback(host: &str) -> bool {
 }
 
 /// The finding after a try of the chat's `address` has `met` something. Only a definite answer makes the check fail.
-pub(crate) fn judge(address: &str, met: Met, has_proxy: bool) -> Option<NamedFinding> {
+pub(crate) fn judge(address: &str, met: Met, status: &ClusterStatus) -> Option<NamedFinding> {
     let reason = match met {
         Met::ThisChat => return None,
-        Met::OtherProgram if has_proxy => return None,
-        Met::Refused | Met::OtherChat => return Some(unserved(address)),
+        Met::OtherProgram if status.operation.has_proxy => return None,
+        Met::Refused | Met::OtherChat => return Some(unserved(address, status)),
         Met::Untried(reason) => reason,
         Met::Silence => "no reply comes".into(),
         Met::OtherProgram => "a program answers there, but not as a server of this chat".into(),
@@ -134,7 +147,9 @@ mod tests {
             (Met::Refused, true, Some(true)),
             (Met::OtherChat, false, Some(true)),
         ] {
-            let finding = judge("h:443", met.clone(), has_proxy);
+            let mut status = ClusterStatus::default();
+            status.operation.has_proxy = has_proxy;
+            let finding = judge("h:443", met.clone(), &status);
             assert_eq!(finding.map(|finding| finding.needs_action()), needs_action, "{met:?}");
         }
     }

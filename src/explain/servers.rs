@@ -15,6 +15,7 @@ const CLOCKS_DIFFER_MS: u64 = 60_000;
 /// All findings about servers.
 pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = silent(answers, said);
+    all.extend(unmet_voters(said));
     all.extend(unhealthy(said));
     all.extend(wrong_clocks(said));
     for status in said {
@@ -68,12 +69,6 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
             heard.map_or("no heartbeat yet".into(), |ms| format!("last heartbeat {}", ago(ms)));
         let dead = views.iter().filter(|(_, server)| server.state == Liveness::Dead);
         let dead_for: Vec<&NodeId> = dead.map(|(by, _)| *by).collect();
-        // Both need a majority.
-        let replace = said.iter().any(|status| status.order.is_some() && status.leader.is_some()).then(|| format!(
-            " If it is gone for good, get a token from roundtable invite --server, and run on a new machine: roundtable join TOKEN \
-             --replace {id}. To go on without it: roundtable member remove {id}"
-        ));
-        let replace = replace.unwrap_or_default();
         all.push(if is_no_member(said, id) {
             Condition::FormerMember.note(
                 format!("{id} ({address}) is no member, but some servers still list it."),
@@ -89,7 +84,7 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
         } else {
             Condition::ServerDead.trouble(
                 format!("{id} ({address}) is dead according to {}: {heard}.", names(dead_for)),
-                format!("Restart {id} with its data folder.{replace}"),
+                remedy_for_dead(said, id),
             )
         });
     }
@@ -105,6 +100,30 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
         }
     }
     all
+}
+
+fn remedy_for_dead(said: &[&ClusterStatus], id: &NodeId) -> String {
+    // Both need a majority.
+    let replace = said.iter().any(|status| status.order.is_some() && status.leader.is_some()).then(|| format!(
+        " If it is gone for good, get a token from roundtable invite --server, and run on a new machine: roundtable join TOKEN \
+         --replace {id}. To go on without it: roundtable member remove {id}"
+    ));
+    format!("Restart {id} with its data folder.{}", replace.unwrap_or_default())
+}
+
+/// Voters that no server lists, because they were down before the others restarted. Without a leader, the verdict names them.
+fn unmet_voters(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
+    let listed = views(said, |_| true);
+    let led = said.iter().filter(|status| status.leader.is_some());
+    let latest = led.filter_map(|status| status.order.as_ref()).max_by_key(|order| order.committed);
+    let voters = latest.into_iter().flat_map(|order| &order.voters);
+    let finding = |id: &NodeId| {
+        Condition::ServerDead.trouble(
+            format!("{id} is a voter, but has not connected since the other servers started."),
+            remedy_for_dead(said, id),
+        )
+    };
+    voters.filter(|id| !listed.contains_key(id) && !has_answered(said, id)).map(finding).collect()
 }
 
 /// A server that does not hear others, although these answered.

@@ -20,7 +20,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         Standing::Restored => {
             vec![Condition::SiteRestored.trouble(
                 standing,
-                "First stop the other cluster with this site's name, if it still runs.",
+                "First stop the other cluster with this site's name, if it still runs. Then run: roundtable site resume",
             )]
         }
         Standing::Removed => vec![Condition::SiteRemoved.trouble(

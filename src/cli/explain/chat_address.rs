@@ -30,7 +30,7 @@ pub(super) fn try_it(
         Some(reason) => Met::Untried(reason.into()),
         None => try_name(&address, status, tls),
     };
-    address::judge(&address, met, status.operation.has_proxy)
+    address::judge(&address, met, status)
 }
 
 /// Tries the IP addresses of `address` in turn, as a browser does, until one leads to the chat of `status`.
