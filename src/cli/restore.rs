@@ -14,6 +14,7 @@ use super::{Outcome, warn};
 pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
 use crate::domain::content::MembersContent;
+use crate::domain::content::machines::Machines;
 use crate::domain::content::operation::Original;
 use crate::domain::content::settings::Values;
 use crate::domain::ids::Name;
@@ -24,6 +25,7 @@ use crate::input::{name, trim};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
+use crate::server::replicated_log::settings::values_of;
 use crate::storage::uploads::Uploads;
 use crate::storage::{Stored, Verified, original, verify};
 
@@ -131,7 +133,7 @@ pub(super) fn restore(
     source.generation().inspect(|it| say!("restoring {it}"));
     let (id, new_key) = server.map_or((None, key.as_ref()), |(id, key)| (Some(id), Some(key)));
     let undo = files::Undo::prepare(&args.to);
-    let restored = restore_log(args, &source, id, new_key)?;
+    let mut restored = restore_log(args, &source, id, new_key)?;
     let copy_files = || {
         let log = log_in(&args.to, new_key)?;
         let (mut named, present) = (log.named_files(), source.files().listed()?);
@@ -139,6 +141,8 @@ pub(super) fn restore(
         // Another entry may crash the state, too.
         let needed = if args.skip.is_empty() {
             let state = log.into_state();
+            let of_chat = values_of(state.settings.choices().clone(), restored.verified.cluster_id);
+            restored.of_machine.retain(|name, _| !of_chat.contains_key(name));
             accept(&state, &restored.of_machine)?;
             state.files.needed_files()
         } else {
@@ -181,7 +185,10 @@ pub(super) fn restore_log(
     }
     let node_id = id.unwrap_or_else(|| stored.node_id.clone());
     let (cluster, design) = (stored.cluster.to_string(), stored.design.clone());
-    let (last, addresses) = (log.last(), addresses_in(source, &stored));
+    let (last, mut addresses) = (log.last(), addresses_in(&stored));
+    addresses.extend(source.server_addresses());
+    let mut of_machine = Machines::latest(&stored.records).flags;
+    of_machine.extend(source.machine_settings());
     let mut stored = Stored { node_id: node_id.clone(), ..log.replace_log_of(stored) };
     // The records of votes say whose log it is. No other server of the old cluster will count them.
     for vote in stored.records.iter_mut().filter(|it| it.kind() == Kind::RequestVote) {
@@ -196,12 +203,13 @@ pub(super) fn restore_log(
             StartError::Other(format!("cannot write to {}: {error}", args.to.display()))
         })?;
     }
-    Ok(Restored { node_id, verified, cluster, design, of_machine: source.machine_settings() })
+    Ok(Restored { node_id, verified, cluster, design, of_machine })
 }
 
-/// The addresses of the original's servers. The log has only those of the founders.
-fn addresses_in(source: &Source, stored: &Stored) -> BTreeSet<String> {
-    let mut addresses = BTreeSet::from_iter(source.server_addresses());
+/// The addresses of the members and of the founders. A log from before version 0.7 has only those of the founders.
+pub(super) fn addresses_in(stored: &Stored) -> BTreeSet<String> {
+    let recorded = Machines::latest(&stored.records).addresses;
+    let mut addresses: BTreeSet<_> = recorded.values().map(ToString::to_string).collect();
     for record in stored.records.iter().filter(|record| record.kind() == Kind::Members) {
         if let Ok(MembersContent::Valid { members }) = record.content.parse() {
             addresses.extend(members.voters.values().map(|voter| voter.address.to_string()));

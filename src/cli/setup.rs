@@ -45,6 +45,7 @@ mod machine;
 mod places;
 mod reach;
 mod recover;
+mod relocation;
 mod service;
 mod site;
 mod trust;
@@ -67,6 +68,9 @@ const FOUNDERS: &str = "3";
 pub(crate) struct InitArgs {
     #[command(flatten)]
     machine: MachineArgs,
+    /// Give a machine that is set up the new address in --advertise; it keeps its id and its data
+    #[arg(long = "move", requires = "advertise", conflicts_with = "restore")]
+    moves: bool,
     /// User name of the first admin
     #[arg(long, value_name = "NAME", default_value = FIRST_ADMIN, value_parser = name::new_user)]
     admin: Name,
@@ -127,9 +131,13 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         }
         (own, other) => own.or(other).map_or_else(random_key, Ok)?,
     };
+    let (mut args, former) = (args.clone(), install.get("advertise"));
+    if args.moves {
+        args.machine = relocation::relocate(&mut install, &args.machine, &key)?;
+    }
     let args = &match &plan {
-        Some(plan) => trust::with_domain(args, &plan.domain, &mut install, &key)?,
-        None => args.clone(),
+        Some(plan) => trust::with_domain(&args, &plan.domain, &mut install, &key)?,
+        None => args,
     };
     let typed = places::check(args, &install)?;
     changes::apply_to_machine(&mut install, &args.machine, typed.clone())?;
@@ -159,6 +167,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
     let trusted = trust::establish(&install, &own, plan);
     invite_servers(&own, &key)?;
     let outcome = conclude(&install, &own);
+    if let Some(former) = former.filter(|_| args.moves && install.changes("advertise")) {
+        relocation::check_chat_address(&own, &former);
+    }
     places::confirm(&install, &own).and(trusted).map(|()| outcome)
 }
 
@@ -278,7 +289,7 @@ fn enter(
         install.set_peers(&status);
         // With the key, a repeat needs no new token.
         install.save(key)?;
-        reach::check(&install, others, &status)?;
+        reach::check(&install, others, &status, reach::NOT_JOINED)?;
     }
     if let Some(old) = replaced {
         voters::remove(others, old)?;

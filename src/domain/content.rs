@@ -35,6 +35,8 @@ pub(crate) mod import;
 mod limits;
 mod link;
 pub(crate) mod login;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod machines;
 pub(crate) mod mail;
 mod member;
 pub(crate) mod membership;

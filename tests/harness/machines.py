@@ -56,11 +56,28 @@ class Machine:
             os.kill(pid, signal.SIGKILL)
             until("it has ended", lambda: len(list(Path(f"/proc/{pid}/task").iterdir())) == 1 and not listens(self.ip, self.port))
 
+    def edit(self, **settings):
+        """Changes the settings file. `None` removes a setting."""
+        file = self.folder / "settings.json"
+        file.write_text(json.dumps({name: value for name, value in (json.loads(file.read_text()) | settings).items() if value is not None}))
+
     def restart(self, **settings):
         self.close()
-        file = self.folder / "settings.json"
-        file.write_text(json.dumps(json.loads(file.read_text()) | settings))
+        self.edit(**settings)
         self.set_up("init")
+
+    def boot(self):
+        """Starts the server as a supervisor does: without `init`, and without waiting."""
+        script = '"$0" server --config "$1/settings.json" >>"$1/server.log" 2>&1 & echo $! >"$1/server.pid"'
+        subprocess.run(["sh", "-c", script, PROGRAM, self.folder], env=ENV, check=True)
+
+    def is_ready(self):
+        return self.operate("status", "--check", "ready", code=None).returncode == 0
+
+    def draw_address(self):
+        """Another port stands for another address."""
+        self.port = free_port(self.ip)
+        self.address = f"{self.ip}:{self.port}"
 
     def wipe(self):
         self.close()

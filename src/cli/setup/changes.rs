@@ -13,14 +13,10 @@ use crate::config::stores::Place;
 use crate::domain::ClusterId;
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::settings::{
-    NONE, PLACES, RETENTION, Row, Text, Values, is_of_stores, is_secret,
+    NONE, PLACES, RETENTION, Row, Text, Values, is_chat_wide_flag, is_secret,
 };
 use crate::error::StartError;
 use crate::explain::address;
-
-fn is_of_chat(flag: &str) -> bool {
-    flag == "chat-url" || is_of_stores(flag)
-}
 
 fn chat_of(own: &Servers) -> Result<Chat, StartError> {
     Chat::find(Servers { addresses: own.addresses.clone(), tls: own.tls.clone() }, None)
@@ -42,7 +38,7 @@ pub(super) fn apply_to_machine(
                 && install.get(flag).as_ref() != Some(place)
                 && matches!(Place::parse(place), Ok(Place::Folder(_)))
         }
-        _ if is_of_chat(flag) => false,
+        _ if is_chat_wide_flag(flag) => false,
         Setting::Value(value) => install.get(flag).as_ref() != Some(value),
         Setting::File(text) => {
             install
@@ -73,7 +69,7 @@ pub(super) fn apply_to_chat(
     own: &Servers,
     typed: Shared,
 ) -> Result<(), StartError> {
-    let texts = typed.into_iter().filter(|it| is_of_chat(&it.0));
+    let texts = typed.into_iter().filter(|it| is_chat_wide_flag(&it.0));
     let wanted: Wanted = texts
         .map(|(flag, Setting::Value(it) | Setting::File(it))| (flag, Some(Text(it))))
         .collect();

@@ -237,7 +237,7 @@ impl Installation {
             .unwrap_or_else(|_| known.split_terminator(',').map(String::from).collect())
     }
 
-    /// Adds the other servers in `status` to the peers. So of any two servers, the later one finds the earlier one after a restart.
+    /// Adds the other servers in `status` to the peers. So the server finds its cluster even with an empty data folder.
     pub(super) fn set_peers(&mut self, status: &ClusterStatus) {
         let mut peers = self.peers();
         for server in &status.servers {

@@ -76,6 +76,19 @@ impl MachineArgs {
         Ok(Self { advertise, id: Some(id), ..self.clone() })
     }
 
+    /// These options for a member that moves. The member keeps its id, and its port unless the new address has one.
+    pub(super) fn of_member(&self, install: &Installation) -> Result<Self, StartError> {
+        let unmoved = Self { advertise: None, listen: None, ..self.clone() };
+        unmoved.must_be_at_home(install)?;
+        let complete = |typed: &String| {
+            TypedAddress::parse(typed)
+                .and_then(|address| address.with_port(Some(unmoved.port(install))))
+                .map_err(|problem| StartError::Usage(format!("--advertise {typed:?} {problem}")))
+        };
+        let advertise = self.advertise.as_ref().map(complete).transpose()?;
+        Ok(Self { advertise, id: Some(install.id()?), ..self.clone() })
+    }
+
     /// The port at which people reach the machine.
     pub(super) fn port(&self, install: &Installation) -> u16 {
         let address = self.advertise.clone().or_else(|| install.get("advertise"));
@@ -87,7 +100,7 @@ impl MachineArgs {
         [None, self.id.as_ref().map(NodeId::as_str), self.listen.as_deref()]
     }
 
-    /// Corrects the address of a `install` that no other server depends on. What followed from the old address follows from the new one.
+    /// Changes the address of `install`. What followed from the old address follows from the new one.
     pub(super) fn correct(&self, install: &mut Installation) -> Result<(), StartError> {
         let Some(old) = install.get("advertise") else { return Ok(()) };
         let new = place_at(self.advertise.as_ref().unwrap_or(&old))?;
@@ -149,7 +162,7 @@ impl MachineArgs {
             let own = install.get(flag).unwrap_or_default();
             if typed.as_ref().is_some_and(|typed| whole(typed) != whole(&own)) {
                 return Err(StartError::Usage(format!(
-                    "this machine is set up with --{flag} {own:?}; nothing was changed. To move it, stop its server, and change that in {}",
+                    "this machine is set up with --{flag} {own:?}; nothing was changed. To change that in {}, run roundtable init with --move and the new --advertise",
                     install.settings_file().display()
                 )));
             }

@@ -1,4 +1,4 @@
-//! Checks that a new machine and the live servers reach each other, before its server starts for the first time.
+//! Checks that a machine and the live servers reach each other, before its server starts at a new address.
 //!
 //! The command listens where the server will, and greets with a random number. So an address that leads to another machine fails, too.
 
@@ -15,11 +15,16 @@ use crate::domain::content::{ClusterStatus, Liveness};
 use crate::error::StartError;
 use crate::network::bind_listener;
 
+/// The ends of the error for an address that is not reached.
+pub(super) const NOT_JOINED: &str = "it has not joined. Check the DNS record and the firewall, or give another --advertise. Then repeat this command here, with the same token";
+pub(super) const NOT_MOVED: &str = "it keeps its former address. Check the DNS record and the firewall, or give another --advertise";
+
 /// `cluster` is the status of one of the `others`.
 pub(super) fn check(
     install: &Installation,
     others: &Servers,
     cluster: &ClusterStatus,
+    consequence: &str,
 ) -> Result<(), StartError> {
     let address = install.get("advertise").and_then(|it| it.parse::<crate::domain::Address>().ok());
     let Some((address, listen)) = address.zip(install.get("listen")) else {
@@ -55,7 +60,7 @@ pub(super) fn check(
         return Ok(());
     }
     Err(StartError::Other(format!(
-        "this machine is not reached at {address} ({}), so it has not joined. Check the DNS record and the firewall, or give another --advertise. Then repeat this command here, with the same token",
+        "this machine is not reached at {address} ({}), so {consequence}",
         faults.join("; ")
     )))
 }

@@ -99,7 +99,7 @@ fn open(dir: Option<&Path>) -> Result<(Installation, Key), StartError> {
 
 /// The statuses of the servers that answer, once they have a majority or the time is over.
 ///
-/// Starts this machine's server. The others may be running at addresses that this machine does not know, and then they dial it.
+/// Starts this machine's server, which dials the members that its log names. A member that has moved dials this server.
 fn search_majority(install: &Installation, own: &Servers) -> Vec<ClusterStatus> {
     let ask = |addresses| -> Vec<ClusterStatus> {
         let answers = ask_everyone(addresses, own.tls.as_ref());

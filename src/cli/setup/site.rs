@@ -61,7 +61,7 @@ pub(super) fn begin(
         // With the key, a repeat needs no new token.
         install.save(key)?;
         // Behind a router, the site gets other addresses later.
-        if super::reach::check(&install, &first, status).is_err() {
+        if super::reach::check(&install, &first, status, super::reach::NOT_JOINED).is_err() {
             crate::cli::warn(
                 "this machine and the servers of the first site do not all reach each other; check the DNS and the firewall, or give this site's outer addresses to: roundtable site address",
             );

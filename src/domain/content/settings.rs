@@ -39,6 +39,11 @@ pub(crate) fn is_of_stores(name: &str) -> bool {
     ["files-at", "file-cache", "s3-", "backup-"].iter().any(|it| name.starts_with(it))
 }
 
+/// Whether `name` is a flag of `init` that concerns the whole chat, and not only one machine.
+pub(crate) fn is_chat_wide_flag(name: &str) -> bool {
+    name == "chat-url" || is_of_stores(name)
+}
+
 /// A value, which may be a secret.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Text(pub(crate) String);

@@ -23,6 +23,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use crate::domain::content::machines::Machines;
 use crate::domain::content::{Join, Member, Members, MembersContent};
 use crate::domain::{Address, Kind, Message, NodeId};
 use crate::network::Transport;
@@ -54,6 +55,8 @@ pub struct MembershipManager {
     pub links: BTreeSet<NodeId>,
     /// What this server has journalled about the first members: a proposal, or the valid ones.
     founding: Option<MembersContent>,
+    /// What this server has journalled about the present members.
+    machines: Machines,
     /// The record of a proposal that is not on disk yet.
     unsynced: Option<LogIndex>,
     /// The servers that have this server's proposal on disk.
@@ -75,6 +78,7 @@ impl MembershipManager {
             peers: BTreeMap::new(),
             links: BTreeSet::new(),
             founding: None,
+            machines: Machines::default(),
             unsynced: None,
             taken_by: BTreeSet::new(),
             join_at: None,
@@ -105,6 +109,24 @@ impl MembershipManager {
         }
     }
 
+    /// The address with which `id` has founded the cluster.
+    pub(crate) fn first_address(&self, id: &NodeId) -> Option<&Address> {
+        Some(&self.members()?.get(id)?.address)
+    }
+
+    /// The latest address of `id` in the journal.
+    pub(crate) fn recorded_address(&self, id: &NodeId) -> Option<&Address> {
+        self.machines.addresses.get(id).or_else(|| self.first_address(id))
+    }
+
+    /// Journals `machines`, unless the journal has the same values.
+    pub(crate) fn record_machines(&mut self, machines: Machines, step: &Step) {
+        if machines != self.machines {
+            step.log.append(&machines.to_record());
+            self.machines = machines;
+        }
+    }
+
     /// Stores the address and disk of `id`.
     pub fn add_peer(&mut self, id: &NodeId, member: Member) {
         if *id != self.node_id {
@@ -128,7 +150,9 @@ impl MembershipManager {
         if record.kind() != Kind::Members || record.seq.is_some() {
             return;
         }
-        if let Ok(content) = record.content.parse()
+        if let Some(machines) = Machines::of_record(record) {
+            self.machines = machines;
+        } else if let Ok(content) = record.content.parse()
             && !matches!(content, MembersContent::Taken { .. } | MembersContent::Disks { .. })
         {
             // If this server proposed it, its own disk has it now.
@@ -142,12 +166,15 @@ impl MembershipManager {
         Message::of(Kind::Members, self.node_id.as_str()).with_content(&self.founding)
     }
 
-    /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, and the
-    /// notes about disks.
+    /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, the
+    /// notes about disks, and the machines.
     pub fn write_again(&mut self, step: &Step) {
         self.disks.write(step);
         if self.founding.is_some() {
             step.log.append(&self.founding_message());
+        }
+        if self.machines != Machines::default() {
+            step.log.append(&self.machines.to_record());
         }
     }
 

@@ -321,8 +321,8 @@ impl LogReplica {
         let leads = self.state() == ServerState::Leader;
         let view = |node_id: &NodeId, disk: &str, role| {
             let own = (leads && *node_id == self.membership.node_id).then_some(0);
-            let first = || self.membership.members()?.get(node_id);
-            let address = self.announced(node_id).or_else(first).map(|it| it.address.clone());
+            let announced = self.announced(node_id).map(|member| &member.address);
+            let address = announced.or_else(|| self.membership.recorded_address(node_id)).cloned();
             let behind = lags.get(node_id).copied().or(own);
             MemberView { id: node_id.clone(), disk: disk.into(), address, role, behind }
         };

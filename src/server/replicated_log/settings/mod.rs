@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use super::{LogEngine, refuse_all, sites};
 use crate::domain::content::mail::MailSettings;
 use crate::domain::content::settings::{
-    NONE, RETENTION, Report, Row, Source, Text, Values, is_of_provider, is_of_stores, is_secret,
-    part_of,
+    NONE, RETENTION, Report, Row, Source, Text, Values, is_chat_wide_flag, is_of_provider,
+    is_of_stores, is_secret, part_of,
 };
 use crate::domain::{ClusterId, Index, Kind, Message, NodeId};
 use crate::server::chat_state::settings::Choices;
@@ -76,7 +76,8 @@ pub(super) fn choices(engine: &LogEngine) -> Choices {
     all
 }
 
-fn values_of(choices: Choices, cluster: Option<ClusterId>) -> Values {
+/// The values that the `choices` give to `cluster`.
+pub(crate) fn values_of(choices: Choices, cluster: Option<ClusterId>) -> Values {
     let own = choices.into_iter().filter(|(_, it)| it.of.is_none() || it.of == cluster);
     own.filter_map(|(name, it)| Some((name, it.text?))).collect()
 }
@@ -247,6 +248,15 @@ impl InForce {
         let given =
             given.filter(|[name, own, default]| own != default && !self.values.contains_key(name));
         given.map(|[name, own, _]| (name, Text(own))).collect()
+    }
+
+    /// The chat-wide flags that this machine has been given, without secrets.
+    pub(crate) fn chat_wide_flags(&self, core: &Core) -> Values {
+        let mut rows = self.rows(core);
+        rows.retain(|[name, own, default]| {
+            own != default && is_chat_wide_flag(name) && !is_secret(name)
+        });
+        rows.into_iter().map(|[name, own, _]| (name, Text(own))).collect()
     }
 
     /// `None` if the chat sends no mail. The error says what this server lacks for it.

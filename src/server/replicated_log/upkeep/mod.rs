@@ -5,6 +5,7 @@
 //! | [`compaction`], [`recovery`] | makes snapshots, and loads them |
 //! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
 //! | [`timers`] | sends reminders and later messages |
+//! | [`machines`] | records the members' addresses, and dials them after a restart |
 //! | [`clocks`], [`copies`] | what the heartbeats of others reveal: a wrong clock, a changed log |
 
 use std::time::{Duration, Instant};
@@ -12,6 +13,7 @@ use std::time::{Duration, Instant};
 use self::compaction::Compaction;
 use self::copies::Hashes;
 use self::erasure::Erased;
+use self::machines::MachineKeeper;
 use super::appender::Appender;
 use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
@@ -30,6 +32,7 @@ pub(super) mod clocks;
 pub(super) mod compaction;
 pub(super) mod copies;
 pub(super) mod erasure;
+mod machines;
 mod recovery;
 pub(super) mod retention;
 mod timers;
@@ -50,6 +53,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Upkeep {
     compaction: Compaction,
+    machines: MachineKeeper,
     /// Leader: how far it has deleted the messages of a removed account.
     erased: Erased,
     /// Leader: the last entry that it has appended for a timer.
@@ -110,6 +114,9 @@ impl LogEngine {
         part_when_removed(&self.log, core, step);
         forget_removed(&self.log, core);
         self.log.tick(step);
+        // After the tick, in which `--recover` removes the members of the former cluster.
+        self.upkeep.machines.seek(&self.log, core, step.now);
+        self.upkeep.machines.record(&mut self.log, &self.services.settings, core, step);
         let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
         if has_no_disk && self.log.state() == ServerState::Leader {
             // The disks of other servers may work.

@@ -1,0 +1,68 @@
+//! Keeps the record of the [`Machines`] current, and dials the members that a restarted server has not met yet.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use crate::domain::content::machines::Machines;
+use crate::domain::content::settings::Values;
+use crate::domain::{Address, NodeId};
+use crate::server::consensus::LogReplica;
+use crate::server::core::Core;
+use crate::server::replicated_log::settings::InForce;
+use crate::server::step::Step;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(super) struct MachineKeeper {
+    /// This machine's chat-wide flags, which stay the same while the server runs.
+    flags: Option<Values>,
+    /// The recorded addresses that this server dials.
+    sought: BTreeSet<Address>,
+}
+
+fn member_ids(log: &LogReplica) -> impl Iterator<Item = &NodeId> {
+    log.configuration().voters.keys().chain(log.configuration().learners.keys())
+}
+
+impl MachineKeeper {
+    /// Writes a new record if a member has joined, left or moved, or if the machine has other flags.
+    pub(super) fn record(
+        &mut self,
+        log: &mut LogReplica,
+        settings: &InForce,
+        core: &Core,
+        step: &Step,
+    ) {
+        // Servers recognise an old copy of a folder by its number of records. So nothing is added before a leader has admitted the folder.
+        if log.leader().is_none() || !step.log.takes_more() {
+            return;
+        }
+        let addresses = member_ids(log).filter_map(|id| {
+            let own = (*id == core.server_id).then_some(&core.config.address);
+            let heard = || core.servers.get(id).map(|server| &server.address);
+            let address = own.or_else(heard).or_else(|| log.membership.recorded_address(id))?;
+            (Some(address) != log.membership.first_address(id))
+                .then(|| (id.clone(), address.clone()))
+        });
+        let flags = self.flags.get_or_insert_with(|| settings.chat_wide_flags(core)).clone();
+        let machines = Machines { addresses: addresses.collect(), flags };
+        log.membership.record_machines(machines, step);
+    }
+
+    /// Dials each member that this server has not heard of since its start. The core dials the other servers.
+    pub(super) fn seek(&mut self, log: &LogReplica, core: &mut Core, now: Instant) {
+        let unmet =
+            member_ids(log).filter(|id| **id != core.server_id && !core.servers.contains_key(*id));
+        let sought: BTreeSet<Address> =
+            unmet.filter_map(|id| log.membership.recorded_address(id).cloned()).collect();
+        for address in self.sought.difference(&sought) {
+            if core.servers.values().all(|server| server.address != *address) {
+                core.cluster.dials.forget(address);
+            }
+        }
+        for address in &sought {
+            core.cluster.dials.want(address, now);
+        }
+        self.sought = sought;
+    }
+}

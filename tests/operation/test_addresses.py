@@ -1,0 +1,70 @@
+"""A data folder knows its cluster: the members' addresses, and the chat-wide flags of `init`."""
+
+import json
+
+from tests.harness.bots import Bot
+from tests.harness.machines import MachineCase, run, tokens_in
+from tests.harness.servers import free_port, until
+
+
+def passes_check(machine):
+    return machine.operate("explain", "--check", code=None).returncode == 0
+
+
+def settings_of(machine):
+    rows = map(json.loads, machine.operate("settings", "--format", "json").stdout.splitlines())
+    return {row["name"]: row["value"] for row in rows}
+
+
+class Addresses(MachineCase):
+    def test_a_majority_of_folders_needs_no_peers_also_after_snapshots(self):
+        *old, new = self.machines(4)
+        first, second, third = self.found(old)
+        for machine in (second, third):
+            machine.restart(compact_after=10)
+        bot = Bot(first, "bot")
+        for number in range(40):
+            bot.post(second, "lobby", str(number))
+        until("a snapshot has replaced the log", lambda: "is saved and replaces" in (second.folder / "server.log").read_text())
+        for machine in old:
+            machine.close()
+            machine.edit(peers=None)
+        second.draw_address()
+        second.edit(advertise=second.address, listen=second.address)
+        for machine in (second, third):
+            machine.boot()
+        until("the two form the cluster", lambda: second.is_ready() and third.is_ready())
+        self.assertEqual(len(bot.texts(third, "lobby")), 40)
+
+        # Neither server has met the third voter since its start.
+        until("explain has the remedy", lambda: "--replace n1" in third.operate("explain", "--check", code=1).stdout)
+        new.set_up("join", tokens_in(third.operate("invite", "--server"))[0], "--replace", "n1")
+        until("all is well", lambda: passes_check(third))
+
+    def test_the_first_machine_moves_only_to_an_address_that_the_others_reach(self):
+        first, second, third = self.machines(3)
+        self.found([first, second, third], "--chat-url", f"https://{first.address}/")
+        refused = run("init", "--dir", first.folder, "--move", "--advertise", f"127.0.0.1:{free_port()}", "--listen", first.address, code=1)
+        self.assertIn("keeps its former address", refused.stderr)
+        until("it is back", first.is_ready)
+
+        first.draw_address()
+        self.assertIn("--move", first.set_up("init", code=2).stderr)
+        moved = run("init", "--dir", first.folder, "--move", "--advertise", first.address)
+        self.assertIn(f"roundtable settings set chat-url https://{first.address}/", moved.stderr)
+        first.operate("settings", "set", "chat-url", f"https://{first.address}/")
+        until("all is well", lambda: passes_check(second))
+        self.assertRegex(third.operate("member", "list").stdout, f"n1 .*{first.address}")
+
+    def test_a_surviving_folder_has_the_flags_that_the_chat_does_not_override(self):
+        (old, new), place = self.machines(2), self.folder()
+        old.set_up("init", "--backup-to", place, "--backup-keep", "3", "--chat-url", "https://chat.test/")
+        old.operate("settings", "set", "backup-keep", "9")
+        original = json.loads(old.operate("status", "--format", "json").stdout)["cluster_id"]
+        old.close()
+        new.set_up("init", "--restore", old.data, "--key-file", old.key)
+        self.assertIn("makes none now", new.operate("explain", "--check", code=1).stdout)
+        new.operate("backups", "take-over", original)
+        values = settings_of(new)
+        self.assertEqual([values[name] for name in ("backup-to", "backup-keep", "chat-url")], [str(place), "9", "https://chat.test/"])
+        self.assertNotIn("backup_keep", (new.folder / "settings.json").read_text())
