@@ -4,6 +4,7 @@
 
 After each command, whatever was lost, displaced or left without backups must have been announced. And if `explain --check` passes, the chat
 must open at its address, survive the failure that it claims to survive, and still make backups if it ever did.
+Between the commands, `outages.py` moves, restarts and loses machines.
 """
 
 import collections
@@ -22,9 +23,10 @@ from pathlib import Path
 from tests.harness.bots import Bot
 from tests.harness.machines import Machine, run, tokens_in
 from tests.harness.servers import until
+from tests.operation.outages import Outages
 
-STEPS = 8
-# These found a fault each in version 0.5.0: a move that deletes messages, and a trial that displaces the chat.
+STEPS, OUTAGES = 8, 2
+# These found a fault each in version 0.5.0: a move that deletes messages, and a trial that displaces the chat. They have no outages.
 SEEDS_OF_CI = (0, 22)
 # The short retention in seconds, and the time after which the servers have acted on it.
 RETAIN, EXPIRY = 1, 1.3
@@ -81,6 +83,7 @@ class Operator:
         self.folder, self.numbers = Path(stack.enter_context(tempfile.TemporaryDirectory())), itertools.count(1)
         self.sites, self.trials, self.last_command = {}, [], None
         self.rooms = {"contracts": Room("main"), CONVERSATION: Room("main")}
+        self.outages, self.outage_count = Outages(self, random.Random(f"outages {seed}")), 0 if seed in SEEDS_OF_CI else OUTAGES
 
     def machine(self):
         return self.stack.enter_context(contextlib.closing(Machine(self.folder, next(self.numbers))))
@@ -285,10 +288,13 @@ class Operator:
             site.machines.pop().close()
             require("survives" in said, "a spare voter goes unannounced", said)
         else:
-            for _ in range(3 - len(site.machines)):
-                site.machines.append(self.machine())
-                site.machines[-1].set_up("join", tokens_in(site.operate("invite", "--server"))[0])
-            self.story.append("join, up to three voters")
+            self.fill_up(site)
+
+    def fill_up(self, site):
+        for _ in range(3 - len(site.machines)):
+            site.machines.append(self.machine())
+            site.machines[-1].set_up("join", tokens_in(site.operate("invite", "--server"))[0])
+            self.story.append(f"join on {site.machines[-1].name}")
 
     def damage_backup(self):
         """The operator deletes a file of a backup by mistake, and then puts it back."""
@@ -324,11 +330,16 @@ class Operator:
         steps = {self.write: 1, self.back_up: 1, self.change_backups: 2, self.shorten_retention: 3, self.add_site: 3, self.move: 5}
         steps |= {self.leave_trial_running: 2, self.lose_site: 2, self.take_over: 1, self.repeat: 1, self.change_voters: 0.5, self.damage_backup: 0.5}
         self.found()
-        for step in self.rng.choices(list(steps), list(steps.values()), k=STEPS):
+        sequence = self.rng.choices(list(steps), list(steps.values()), k=STEPS)
+        for outage in self.outages.draw(self.outage_count):
+            sequence.insert(self.outages.rng.randint(0, len(sequence)), outage)
+        for step in sequence:
             step()
             self.check_messages()
             for name, site in self.sites.items():
                 self.check_claims(name, site)
+        for site in self.sites.values() if self.outage_count else ():
+            self.outages.follow_remedies(site)
 
 
 def play(seed):
