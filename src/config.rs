@@ -45,9 +45,9 @@ pub use settings::Tuning;
 /// The default UDP port for discovery.
 pub const DISCOVERY_PORT: u16 = 5007;
 /// The default name of the cluster.
-pub const CLUSTER: &str = "roundtable";
+pub const CLUSTER: &str = crate::domain::checked::DEFAULT_CLUSTER;
 /// The default limit for frames, in bytes.
-pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
+pub const FRAME_BYTES_MAX: usize = crate::network::framing::FRAME_BYTES_MAX;
 /// The port of a time server, if none is given.
 const NTP_PORT: u16 = 123;
 

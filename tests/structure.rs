@@ -20,7 +20,7 @@ const FLOORS: [&[&str]; 6] = [
     &["engine core"],
     &["ring", "replicated_log"],
     &["server_node"],
-    &["threads workers"],
+    &["threads workers plans"],
 ];
 
 fn root() -> &'static Path {

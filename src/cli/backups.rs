@@ -10,7 +10,6 @@ use super::args::{ConnectArgs, Format};
 use super::backup::say_last;
 use super::connect::{Servers, named_cluster};
 use super::consequences::Consent;
-use super::consequences::take_over::waiting_settings;
 use super::explain::servers_of_chat;
 use super::output::{say, show};
 use super::render::{columns, counted};
@@ -29,6 +28,7 @@ use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::input::quantity::size_text;
 use crate::objects::generations::Backups;
+use crate::server::plans::take_over::waiting_settings;
 use crate::visible::{visible, visible_lines};
 
 const ASK_EVERY: Duration = Duration::from_millis(250);
@@ -166,8 +166,8 @@ fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartE
 /// Takes over what the chat `original` has owned, if there is anything.
 #[cfg(feature = "tls")]
 pub(super) fn take_over_all(original: ClusterId, connect: &ConnectArgs) -> Result<(), StartError> {
-    let (plan, _) = super::consequences::take_over::plan(Some(original), connect)?;
-    if plan.is_blocked() {
+    let intent = crate::domain::content::plan::Intent::TakeOver { from: Some(original) };
+    if super::consequences::fetch_plan(&intent, &Servers::find(connect)?)?.obstacle.is_some() {
         Ok(())
     } else {
         order_all(connect, Task::TakeOver { from: Some(original) })

@@ -10,23 +10,17 @@ use super::window::NOTICES;
 use super::{complain, password};
 use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
-use crate::client::{ChatClient, ClientSettings, Operator, Password, QueryError};
+pub(super) use crate::client::servers::Servers;
+use crate::client::{ChatClient, ClientSettings, Operator, Password};
 use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
 use crate::error::StartError;
 use crate::input::name::{is_converted, readable, spelling};
 use crate::network::UDPHandler;
-use crate::network::tls::ClientTls;
 
 /// Why a client does not send its password to a server that it found by discovery.
 const NAMED_ONLY: &str = "a password is sent only to a server that you name";
-
-/// The servers that a command asks, in turn.
-pub(super) struct Servers {
-    pub(super) addresses: Vec<String>,
-    pub(super) tls: Option<ClientTls>,
-}
 
 impl Servers {
     /// The servers from `--connect`, or else the first ones found by discovery. With a key, they must prove that they have it, too.
@@ -55,27 +49,6 @@ impl Servers {
             )));
         }
         Ok(Self { addresses, tls })
-    }
-
-    /// Asks the servers in turn, until one answers or refuses for good. If none does, the error is the first refusal.
-    pub(super) fn ask<T>(
-        &self,
-        mut ask: impl FnMut(&str, Option<&ClientTls>) -> Result<T, QueryError>,
-    ) -> Result<T, QueryError> {
-        let (mut refused, mut failures) = (None, Vec::new());
-        for address in &self.addresses {
-            match ask(address, self.tls.as_ref()) {
-                Err(QueryError::Refused(refusal)) if refusal.retryable => {
-                    refused.get_or_insert(refusal);
-                }
-                Err(QueryError::Io(error)) => failures.push(format!("{address}: {error}")),
-                other => return other,
-            }
-        }
-        Err(refused.map_or_else(
-            || io::Error::other(format!("no server answers ({})", failures.join("; "))).into(),
-            QueryError::Refused,
-        ))
     }
 }
 

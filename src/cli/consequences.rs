@@ -1,4 +1,4 @@
-//! What a command deletes, displaces or leaves unprotected, and the operator's consent to that.
+//! Shows the consequences that the servers have [computed](plans) for a command, and gets the operator's consent.
 //!
 //! ```text
 //!   table ─▶ plan ─▶ printed ─▶ --dry-run: end
@@ -6,9 +6,9 @@
 //! ```
 //!
 //! Promise: a plan changes nothing, and a command whose plan has no loss asks nothing. A missing terminal is no consent.
-//! Leaves out: what changes between the plan and the command. The servers ask no program for consent.
+//! Leaves out: what changes between the plan and the command. The servers enforce a veto, but take the request itself as the
+//! consent to a loss, because released commands send the same request with and without `--yes`.
 
-use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 
 use clap::ArgMatches;
@@ -18,17 +18,15 @@ use super::output::note;
 use super::{Outcome, warn};
 use crate::client::status_query::ask;
 use crate::domain::content::audit::{AuditPage, AuditRequest};
+pub(super) use crate::domain::content::plan::Plan;
+use crate::domain::content::plan::{Asks, Intent, PlanAnswer, PlanRequest};
 use crate::domain::{Kind, Message};
 use crate::error::StartError;
 use crate::input::yes_or_no;
+use crate::server::plans;
 use crate::visible::visible;
 
-mod removals;
-#[cfg(feature = "sites")]
-mod sites;
 pub(super) mod table;
-#[cfg(feature = "replicated-log")]
-pub(super) mod take_over;
 
 // A doc comment would become the description of each command.
 #[derive(clap::Args, Clone, Copy, Debug, Default)]
@@ -50,51 +48,28 @@ impl Consent {
         let flag = |id| given.try_get_one::<bool>(id).is_ok_and(|value| value == Some(&true));
         Self { yes: flag("yes"), dry_run: flag("dry_run"), other_command: None }
     }
-
-    /// For a command whose own words name the loss.
-    fn named(self) -> Self {
-        Self { yes: true, ..self }
-    }
-
-    /// The same, but a person at a terminal is still asked.
-    #[cfg(feature = "replicated-log")]
-    fn named_by_script(self) -> Self {
-        if has_terminal() { self } else { self.named() }
-    }
 }
 
-/// The consequences of one command, as sentences.
-#[derive(Debug, Default)]
-pub(super) struct Plan {
-    /// These need consent, and are recorded. They name no account and no room, because the audit trail outlasts those.
-    losses: Vec<String>,
-    notes: BTreeSet<String>,
-    /// Why the command would do nothing. A dry run fails with this; otherwise the command gives its own answer.
-    obstacle: Option<String>,
+/// Asks `servers` for the plan of `intent`, and fails if it has a veto.
+///
+/// The command computes a plan only in place of a server that cannot: one of an earlier version, or one that does not reach another site.
+pub(super) fn fetch_plan(intent: &Intent, servers: &Servers) -> Result<Plan, StartError> {
+    let request = PlanRequest { intent: intent.clone() };
+    let question = Message::of(Kind::Status, "").with_id("plan").with_content(&request);
+    let answer = servers.ask(|address, tls| ask::<PlanAnswer>(address, &question, tls));
+    let mut plan = match answer.ok().and_then(|answer| answer.plan) {
+        None => plans::make(intent, servers)?,
+        Some(plan) if plan.is_partial => {
+            plans::make(intent, servers).ok().filter(|own| !own.is_partial).unwrap_or(plan)
+        }
+        Some(plan) if plan.veto.is_some() => plan,
+        // A trial may run in an isolated network, so that only the operator's computer reaches the original.
+        Some(plan) => Plan { veto: plans::veto(intent, servers).unwrap_or_default(), ..plan },
+    };
+    plan.veto.take().map_or(Ok(plan), |veto| Err(StartError::Other(veto)))
 }
 
 impl Plan {
-    #[cfg(feature = "replicated-log")]
-    fn blocked(obstacle: String) -> Self {
-        Self { obstacle: Some(obstacle), ..Self::default() }
-    }
-
-    /// Whether the command would do nothing.
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
-    pub(super) fn is_blocked(&self) -> bool {
-        self.obstacle.is_some()
-    }
-
-    pub(super) fn lose(&mut self, loss: String) {
-        if !self.losses.contains(&loss) {
-            self.losses.push(loss);
-        }
-    }
-
-    pub(super) fn note(&mut self, note: String) {
-        self.notes.insert(note);
-    }
-
     /// Prints the plan, and runs `command` if `consent` or the operator allows that. `servers` record the losses.
     pub(super) fn carry_out(
         &self,
@@ -109,7 +84,8 @@ impl Plan {
             note!("{harmless}Nothing was changed.");
             return Ok(Outcome::Done);
         }
-        if !(self.losses.is_empty() || consent.yes || agrees()) {
+        let is_named = self.asks == Asks::Never || self.asks == Asks::InTerminal && !has_terminal();
+        if !(self.losses.is_empty() || is_named || consent.yes || agrees()) {
             let remedy = consent
                 .other_command
                 .map_or("add --yes".into(), |command| format!("give --yes to {command}"));

@@ -3,31 +3,23 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::IsTerminal;
-use std::time::Duration;
-
-use crossbeam_channel::unbounded;
 
 use super::Outcome;
 use super::args::{ExplainArgs, Format};
 use super::connect::Servers;
 use super::output::{json_line, show};
 use super::render::{Style, counted};
+pub(super) use crate::client::servers::ask_everyone;
 use crate::client::{ChatClient, fetch_status};
 use crate::domain::ClusterName;
 use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
-use crate::explain::{
-    Finding, NamedFinding, ServerAnswer, Weight, address, certificates, diagnose, still_to_ask,
-};
+use crate::explain::{Finding, NamedFinding, Weight, address, certificates, diagnose};
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
-use crate::threads::Threads;
 use crate::visible::visible;
 
 mod chat_address;
-
-/// How long all answers together may take. The limit for each server is shorter.
-const ANSWERS_LIMIT: Duration = Duration::from_secs(10);
 
 /// Asks the servers and prints the findings. Fails when no server answers.
 pub fn run(args: &ExplainArgs) -> Result<Outcome, StartError> {
@@ -83,14 +75,6 @@ pub(super) fn look_as_browser(servers: &[(&str, &ClusterStatus)]) -> Vec<NamedFi
     certificates::judge(&seen, jiff::Timestamp::now().as_millisecond().unsigned_abs())
 }
 
-/// Asks the servers at `addresses`, and then the further servers that they name.
-pub(super) fn ask_everyone(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<ServerAnswer> {
-    let mut answers = ask(addresses, tls);
-    let more = still_to_ask(&answers);
-    answers.extend(ask(more, tls));
-    answers
-}
-
 /// The status and the address of each server that answers, by id. They must be of one chat, and of the cluster `name` if that is given.
 pub(super) fn servers_of_chat(
     servers: &Servers,
@@ -115,29 +99,6 @@ pub(super) fn servers_of_chat(
         return Err(StartError::Other(problem.into()));
     }
     Ok(found.into_values().collect())
-}
-
-/// Asks the servers at `addresses` in parallel.
-fn ask(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<ServerAnswer> {
-    let threads = Threads::new("explain");
-    let (tell, told) = unbounded();
-    let mut answers = BTreeMap::new();
-    for address in addresses {
-        answers.insert(address.clone(), Err("it does not answer in time".into()));
-        let (tell, tls) = (tell.clone(), tls.cloned());
-        let body = move || {
-            let status =
-                fetch_status(&address, "", tls.as_ref()).map_err(|error| error.to_string());
-            let _ = tell.send((address, status));
-        };
-        // A server for which the system has no thread counts as late.
-        let _ = threads.spawn("asks", body);
-    }
-    drop(tell);
-    while let Ok((address, status)) = told.recv_timeout(ANSWERS_LIMIT) {
-        answers.insert(address, status);
-    }
-    answers.into_iter().map(|(address, status)| ServerAnswer { address, status }).collect()
 }
 
 /// The output of `/why`: the state of the client, then the state of the cluster.

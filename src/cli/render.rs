@@ -15,6 +15,7 @@ use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted, without_ansi,
 };
 use crate::domain::mentions::exact;
+pub use crate::domain::plural::counted;
 use crate::domain::{ChatText, TextKind};
 use crate::visible::{visible, visible_lines};
 
@@ -285,12 +286,6 @@ pub(super) fn columns(rows: &[impl AsRef<[String]>]) -> String {
         text.push('\n');
     }
     text
-}
-
-/// `1 member`, `2 members`.
-pub fn counted(count: u64, noun: &str) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {noun}{plural}")
 }
 
 #[cfg(test)]

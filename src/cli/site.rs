@@ -1,11 +1,9 @@
 //! `roundtable site`: links clusters to one chat, lists them, and removes them.
 
 pub(super) mod moves;
-pub(super) mod others;
-pub(super) mod resuming;
+mod resuming;
 
 use clap::{Args, Subcommand};
-use serde::de::DeserializeOwned;
 
 use super::Outcome;
 use super::args::{ConnectArgs, Format};
@@ -13,17 +11,18 @@ use super::connect::Servers;
 use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::status::sites_table;
-use crate::client::status_query::{QueryError, ask};
+use crate::client::QueryError;
 use crate::server::chat_state::sites::directory::Class;
 use crate::visible::visible;
 
+use crate::domain::Address;
 use crate::domain::ids::Name;
-use crate::domain::{Address, Kind, Message};
 use crate::error::StartError;
 use crate::input::address::{SERVER_PORT, TypedAddress};
 use crate::input::name;
 use crate::input::options::choice;
-use crate::server::replicated_log::sites::orders::{Listing, Order};
+use crate::server::plans::neighbour::order;
+use crate::server::replicated_log::sites::orders::Order;
 
 /// The name that the first site gets unless its operator chooses one.
 pub(super) const FIRST_NAME: &str = "main";
@@ -92,15 +91,6 @@ pub(super) enum Action {
 
 fn address(text: &str) -> Result<Address, String> {
     TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.parse().map_err(|it| format!("{it}"))
-}
-
-pub(super) fn order(servers: &Servers, order: &Order) -> Result<Listing, QueryError> {
-    ask_site(servers, order)
-}
-
-fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, QueryError> {
-    let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
-    servers.ask(|address, tls| ask(address, &request, tls))
 }
 
 pub(super) fn run(args: &SiteArgs) -> Result<Outcome, StartError> {

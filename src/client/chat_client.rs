@@ -34,11 +34,12 @@ use super::session::identity::Password;
 use super::session::outstanding::Unacked;
 use super::session::{Question, Session};
 use super::shared::{Inner, Outlet, Queue, State, flush};
-use crate::config;
+use crate::domain::checked::DEFAULT_CLUSTER;
 use crate::domain::content::{SearchRequest, ServerAddress};
 use crate::domain::ids::{Name, name_fault};
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use crate::error::StartError;
+use crate::network::framing;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, UDPHandler};
 use crate::threads::Threads;
@@ -50,7 +51,7 @@ pub const OUTSTANDING_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The most events that may wait to be read. At this limit the client stops reading from the server.
 pub const EVENTS_MAX: usize = 16 * 1024;
 /// The longest frame that is accepted from a server, in bytes. A delivered message is longer than the one that was sent.
-const RECEIVED_FRAME_BYTES_MAX: usize = 8 * config::FRAME_BYTES_MAX;
+const RECEIVED_FRAME_BYTES_MAX: usize = 8 * framing::FRAME_BYTES_MAX;
 /// How long [`ChatClient::stop`] waits for its threads.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
@@ -78,8 +79,8 @@ impl ClientSettings {
     pub fn new(username: &str) -> Self {
         Self {
             username: username.into(),
-            cluster: config::CLUSTER.into(),
-            frame_bytes_max: config::FRAME_BYTES_MAX,
+            cluster: DEFAULT_CLUSTER.into(),
+            frame_bytes_max: framing::FRAME_BYTES_MAX,
             password: None,
             new_password: None,
             tls: None,

@@ -34,6 +34,8 @@ pub mod discovery;
 
 pub mod status_query;
 
+pub(crate) mod servers;
+
 #[cfg(test)]
 pub(crate) mod test_server;
 

@@ -187,6 +187,9 @@ where
     deserializer.deserialize_str(Text(renewed, std::marker::PhantomData))
 }
 
+/// The name of a cluster without `--cluster`.
+pub(crate) const DEFAULT_CLUSTER: &str = "roundtable";
+
 /// The name of a cluster (`--cluster`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]

@@ -33,6 +33,7 @@ pub(crate) mod sight;
 pub mod content;
 mod entry;
 pub(crate) mod outbound;
+pub(crate) mod plural;
 pub(crate) mod provider;
 pub mod raft_content;
 

@@ -35,6 +35,8 @@ pub(crate) enum Cause {
     SiteUnavailable,
     /// The site that is to be given up as lost still answers.
     SiteStillHeard,
+    /// The request would displace a chat or a site that still runs.
+    StillRuns,
     /// The server has no place for backups.
     NoBackupPlace,
     /// The server was removed from the cluster.

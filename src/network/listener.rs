@@ -65,13 +65,19 @@ pub fn accept_loop(
     }
 }
 
-/// Wakes the [`accept_loop`] of the listener at `address` by connecting to it. Give the stop signal first.
-pub fn wake_listener(mut address: SocketAddr) {
+/// Where this machine reaches its own listener at `address`.
+pub(crate) fn dialable(mut address: SocketAddr) -> SocketAddr {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(ip) if ip.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
         _ => {}
     }
+    address
+}
+
+/// Wakes the [`accept_loop`] of the listener at `address` by connecting to it. Give the stop signal first.
+pub fn wake_listener(address: SocketAddr) {
+    let address = dialable(address);
     if let Err(error) = TcpStream::connect_timeout(&address, WAKE_TIMEOUT) {
         debug!("cannot wake the listener at {address}: {error}");
     }

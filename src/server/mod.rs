@@ -1,6 +1,6 @@
 //! The server: [`ServerNode`] and its parts.
 //!
-//! Must not know (outside [`threads`] and `workers`): sockets, files, clocks, threads. Each part receives `now` and a message or a
+//! Must not know (outside [`threads`], `workers` and `plans`): sockets, files, clocks, threads. Each part receives `now` and a message or a
 //! tick, and does I/O only through [`Transport`](crate::network::Transport), [`Network`](crate::network::Network) and
 //! [`Storage`](crate::storage::Storage).
 //!
@@ -34,6 +34,7 @@ mod packed;
 
 pub mod settings;
 
+pub(crate) mod plans;
 pub mod planted;
 pub(crate) mod terms;
 pub mod threads;

@@ -117,6 +117,14 @@ class Cluster:
         self.operate("user", "add", name, "--new-password-file", file, *flags)
 
 
+def ask_as_operator(cluster, kind, content=None):
+    """The content of the answer or the error, from the first server of a cluster without a key."""
+    server = cluster.servers[0]
+    with socket.create_connection((server.ip, server.port), DEADLINE) as connection, connection.makefile("rb") as lines:
+        connection.sendall(json.dumps({"message_id": "1", "type": kind, "content": content or {}}).encode() + b"\n")
+        return next(answer for answer in map(json.loads, lines) if answer["type"] != "HEARTBEAT")["content"]
+
+
 class Client:
     """Speaks the JSON protocol without TLS, which servers allow from their own machine.
 

@@ -2,12 +2,18 @@
 
 #![expect(clippy::match_same_arms, reason = "the rows are grouped by their reason")]
 
-use super::{Consent, Plan, removals};
+use super::{Consent, Plan, fetch_plan};
 use crate::cli::args::{
     AccountCommand, Command, ConnectArgs, KeyCommand, MemberCommand, UserOptions,
 };
 use crate::cli::connect::Servers;
+use crate::cli::names::find_account;
+use crate::domain::content::plan::Intent;
+#[cfg(feature = "sites")]
+use crate::domain::ids::Name;
 use crate::error::StartError;
+#[cfg(feature = "sites")]
+use crate::server::chat_state::sites::directory::Class;
 
 /// What a command has to show before it runs. `None` if it never needs a plan.
 type Row = Result<Option<(Plan, Consent, Servers)>, StartError>;
@@ -20,13 +26,31 @@ const NAMED: Row = Ok(None);
 #[cfg(feature = "replicated-log")]
 const OF_SETTINGS: Row = Ok(None);
 
-fn planned(
+fn planned(connect: &ConnectArgs, consent: Consent, intent: &Intent) -> Row {
+    planned_at(Servers::find(connect)?, consent, intent)
+}
+
+fn planned_at(servers: Servers, consent: Consent, intent: &Intent) -> Row {
+    Ok(Some((fetch_plan(intent, &servers)?, consent, servers)))
+}
+
+#[cfg(feature = "sites")]
+fn of_move(
+    class: Class,
+    typed: &[String],
+    to: Name,
     connect: &ConnectArgs,
     consent: Consent,
-    plan: impl FnOnce(&Servers) -> Result<Plan, StartError>,
 ) -> Row {
     let servers = Servers::find(connect)?;
-    Ok(Some((plan(&servers)?, consent, servers)))
+    let subjects = crate::cli::site::moves::find_subjects(class, typed, &servers)?;
+    let names = subjects.into_iter().map(|subject| subject.name).collect();
+    let intent = if class == Class::Room {
+        Intent::MoveRooms { names, to }
+    } else {
+        Intent::MoveAccounts { names, to }
+    };
+    planned_at(servers, consent, &intent)
 }
 
 pub(in crate::cli) fn row_of(command: &Command) -> Row {
@@ -39,7 +63,7 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         Command::Key { what: KeyCommand::Seal { .. } } | Command::Factor(_) => NAMED,
         Command::Member { what: MemberCommand::Add { .. } | MemberCommand::List, .. } => HARMLESS,
         Command::Member { what: MemberCommand::Remove { id }, args, consent } => {
-            planned(&args.connect, consent.named(), |servers| Ok(removals::of_server(id, servers)))
+            planned(&args.connect, *consent, &Intent::RemoveServer { id: id.clone() })
         }
         Command::User(options) => of_user(options),
         #[cfg(feature = "tls")]
@@ -66,7 +90,7 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         #[cfg(feature = "sites")]
         Command::Room(crate::cli::site::moves::RoomArgs { action, connect }) => {
             let crate::cli::site::moves::RoomAction::Move { names, to, consent } = action;
-            planned(connect, *consent, |servers| super::sites::of_rooms(names, to, servers))
+            of_move(Class::Room, names, to.clone(), connect, *consent)
         }
     }
 }
@@ -76,42 +100,41 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
     match what {
         A::List | A::Add { .. } | A::Enable { .. } | A::Token { .. } => HARMLESS,
         A::Passwd { .. } | A::Role { .. } | A::Disable { .. } | A::Revoke { .. } => NAMED,
-        A::Remove { name, messages } => planned(connect, consent.named(), |servers| {
-            removals::of_account((name, typed), *messages, servers)
-        }),
-        #[cfg(feature = "sites")]
-        A::Move { names, to } => {
-            planned(connect, *consent, |servers| super::sites::of_accounts(names, to, servers))
+        A::Remove { messages: false, .. } => {
+            Ok(Some((Plan::default(), *consent, Servers::find(connect)?)))
         }
+        A::Remove { name, messages: true } => {
+            let (servers, mut name) = (Servers::find(connect)?, name.clone());
+            find_account(&mut name, typed, &servers)?;
+            planned_at(servers, *consent, &Intent::EraseAccount { name })
+        }
+        #[cfg(feature = "sites")]
+        A::Move { names, to } => of_move(Class::Person, names, to.clone(), connect, *consent),
     }
 }
 
 #[cfg(feature = "replicated-log")]
 fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
-    use super::take_over::Evidence;
     use crate::cli::backups::BackupsCommand as B;
+    use crate::cli::connect::named_cluster;
+    use crate::cli::explain::servers_of_chat;
+    use crate::domain::content::plan::Asks;
     match command {
         B::List { .. } | B::Try { .. } => HARMLESS,
         // Like each regular backup, it pushes out the oldest one.
         B::Now { accept_loss: false, .. } => HARMLESS,
         B::Now { accept_loss: true, connect } => {
-            planned(connect, Consent::default().named(), |_| {
-                let mut plan = Plan::default();
-                plan.lose(
-                    "The servers stop warning of backups that have vanished or are damaged.".into(),
-                );
-                Ok(plan)
-            })
+            let mut plan = Plan::asking(Asks::Never);
+            plan.lose(
+                "The servers stop warning of backups that have vanished or are damaged.".into(),
+            );
+            Ok(Some((plan, Consent::default(), Servers::find(connect)?)))
         }
         B::TakeOver { chat, consent, connect } => {
             let servers = Servers::find(connect)?;
-            let (plan, evidence) = super::take_over::plan(*chat, connect)?;
-            let consent = match evidence {
-                Evidence::IsGone => consent.named(),
-                Evidence::Unknown => consent.named_by_script(),
-                Evidence::MayRun => *consent,
-            };
-            Ok(Some((plan, consent, servers)))
+            // Fails for servers of another cluster, or of several.
+            servers_of_chat(&servers, named_cluster(connect))?;
+            planned_at(servers, *consent, &Intent::TakeOver { from: *chat })
         }
     }
 }
@@ -121,32 +144,24 @@ fn of_certificates(args: &crate::cli::certificates::CertificatesArgs) -> Row {
     use crate::cli::certificates::Action;
     match &args.what {
         None | Some(Action::List | Action::Start(_) | Action::Retry | Action::Renew) => HARMLESS,
-        Some(Action::Stop(consent)) => {
-            planned(&args.connect, consent.named(), removals::of_certificates)
-        }
+        Some(Action::Stop(consent)) => planned(&args.connect, *consent, &Intent::StopCertificates),
     }
 }
 
 #[cfg(feature = "sites")]
 fn of_site(crate::cli::site::SiteArgs { action, connect }: &crate::cli::site::SiteArgs) -> Row {
-    use super::sites;
     use crate::cli::site::Action;
     match action {
         Action::List { .. }
         | Action::Link { .. }
         | Action::Address { .. }
         | Action::Keep { .. } => HARMLESS,
-        Action::Remove { name, lost: false, consent } => {
-            planned(connect, *consent, |servers| sites::of_removal(name, servers))
-        }
-        // `--lost` is the consent of a script. A person is asked, because this cannot be undone.
-        Action::Remove { name, lost: true, consent } => {
-            planned(connect, consent.named_by_script(), |servers| {
-                sites::of_lost_site(name, servers)
-            })
+        Action::Remove { name, lost, consent } => {
+            planned(connect, *consent, &Intent::RemoveSite { name: name.clone(), lost: *lost })
         }
         Action::Resume { to, consent } => {
-            planned(connect, *consent, |servers| sites::of_resuming(to, servers))
+            let to = to.iter().map(ToString::to_string).collect();
+            planned(connect, *consent, &Intent::ResumeSite { to })
         }
     }
 }

@@ -2,8 +2,8 @@
 
 #![expect(clippy::disallowed_methods, reason = "it waits for the servers")]
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::time::Instant;
 
 use crate::cli::args::Format;
 use crate::cli::connect::Servers;
@@ -12,16 +12,12 @@ use crate::cli::explain::servers_of_chat;
 use crate::cli::render::counted;
 use crate::cli::{Outcome, warn};
 use crate::client::QueryError;
-use crate::client::status_query::ask;
+use crate::client::servers::{ASK_EVERY, PATIENCE};
 use crate::domain::content::Release;
 use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
-use crate::domain::{ClusterId, ClusterName, Index, Kind, Message, NodeId};
+use crate::domain::{ClusterId, ClusterName, Index, NodeId};
 use crate::error::StartError;
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-
-const ASK_EVERY: Duration = Duration::from_millis(50);
-/// For how long a server may make no progress. An election takes less.
-const PATIENCE: Duration = Duration::from_secs(15);
 
 /// New values by name. `None` unsets one.
 pub(crate) type Wanted = BTreeMap<String, Option<Text>>;
@@ -66,33 +62,8 @@ impl Chat {
         })
     }
 
-    /// Asks the server number `at`, or else any, until it has an answer.
-    fn ask(
-        &self,
-        at: Option<usize>,
-        request: &SettingsRequest,
-    ) -> Result<SettingsAnswer, QueryError> {
-        let question = Message::of(Kind::Settings, "").with_id("settings").with_content(request);
-        let mut heard = Instant::now();
-        loop {
-            let answer = match at {
-                Some(at) => ask(&self.servers.addresses[at], &question, self.servers.tls.as_ref()),
-                None => self.servers.ask(|address, tls| ask(address, &question, tls)),
-            };
-            match answer {
-                Ok(SettingsAnswer::Working) => heard = Instant::now(),
-                Err(QueryError::Refused(it)) if !it.retryable => {
-                    return Err(QueryError::Refused(it));
-                }
-                Err(_) if heard.elapsed() < PATIENCE => {}
-                done => return done,
-            }
-            std::thread::sleep(ASK_EVERY);
-        }
-    }
-
     fn report(&self, at: usize) -> Result<Report, StartError> {
-        match self.ask(Some(at), &SettingsRequest::default())? {
+        match self.servers.ask_settings(Some(at), &SettingsRequest::default())? {
             SettingsAnswer::Report(report) => Ok(report),
             _ => Err(unexpected()),
         }
@@ -113,7 +84,7 @@ impl Chat {
         count_from: Option<String>,
     ) -> Result<Checked, StartError> {
         let request = SettingsRequest { check: true, count_from, ..self.request(values) };
-        let problem = match self.ask(Some(at), &request) {
+        let problem = match self.servers.ask_settings(Some(at), &request) {
             Ok(SettingsAnswer::Checked(checked)) => return Ok(checked),
             Ok(_) => return Err(unexpected()),
             Err(QueryError::Refused(it)) if !it.retryable => format!("refuses: {}", it.reason),
@@ -164,23 +135,6 @@ impl Chat {
         Ok((version, plan))
     }
 
-    /// When each backup of `chat` began that a server would find with these `values`, in milliseconds since 1970.
-    pub(crate) fn list_backups(
-        &self,
-        chat: ClusterId,
-        values: &Wanted,
-    ) -> Result<Vec<u64>, StartError> {
-        let request =
-            SettingsRequest { check: true, backups_of: Some(chat), ..self.request(values) };
-        let mut times = BTreeSet::new();
-        for at in 0..self.nodes.len() {
-            if let SettingsAnswer::Checked(checked) = self.ask(Some(at), &request)? {
-                times.extend(checked.backups_ms);
-            }
-        }
-        Ok(times.into_iter().collect())
-    }
-
     /// Checks `values`, and sets them if the operator accepts the consequences.
     pub(crate) fn change(
         &self,
@@ -217,7 +171,7 @@ impl Chat {
 
     /// Returns the new version.
     fn submit(&self, request: &SettingsRequest) -> Result<Index, StartError> {
-        match self.ask(None, request) {
+        match self.servers.ask_settings(None, request) {
             Ok(SettingsAnswer::Report(report)) => Ok(report.version),
             Ok(_) => Err(unexpected()),
             Err(QueryError::Refused(it)) if !it.retryable => Err(StartError::Other(it.reason)),

@@ -9,22 +9,22 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use super::order;
-use super::others::Neighbour;
 use crate::cli::args::ConnectArgs;
 use crate::cli::connect::Servers;
-use crate::cli::consequences::Consent;
+use crate::cli::consequences::{Consent, fetch_plan};
 use crate::cli::output::{note, say};
 use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
-use crate::client::status_query::QueryError;
 use crate::domain::Cause;
+use crate::domain::content::plan::Intent;
 use crate::domain::content::settings::Text;
 use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
 use crate::error::StartError;
 use crate::input::name;
 use crate::server::chat_state::sites::directory::{Class, Subject};
+use crate::server::plans::neighbour::{order, survey};
+use crate::server::plans::sites::words;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 use crate::visible::{visible, visible_lines};
 
@@ -82,22 +82,6 @@ pub(crate) fn elsewhere<'a>(
         pages.map_while(|it| it.ok().and_then(|it| Some((it.status?.name, it.survey.homes))));
     let homes = pages.flat_map(|(own, homes)| homes.into_iter().filter(move |it| it.1 != own));
     homes.map(|(subject, home)| (subject.name, format!("site:{home}"))).collect()
-}
-
-pub(crate) fn survey(
-    servers: &Servers,
-    subjects: BTreeSet<Subject>,
-) -> Result<Listing, QueryError> {
-    order(servers, &Order::Survey { subjects })
-}
-
-pub(crate) fn words(Subject { class, name }: &Subject) -> String {
-    match class {
-        Class::Site => format!("the site {name}"),
-        Class::Team => "the role of the first site".into(),
-        Class::Person => format!("the account {name}"),
-        _ => format!("the room {name}"),
-    }
 }
 
 /// The accounts or rooms that were `typed`.
@@ -194,18 +178,12 @@ pub(super) fn files(Listing { awaited_files: (owners, count), .. }: &Listing) ->
 }
 
 pub(super) fn remove(name: &Name, servers: &Servers) -> Result<(), StartError> {
-    let listing = order(servers, &Order::List)?;
-    let own = listing.status.as_ref().map_or("", |status| &status.name);
-    let sites = [name, own].map(|site| Neighbour::find(site, &listing, servers).ok());
+    let plan = fetch_plan(&Intent::RemoveSite { name: name.clone(), lost: false }, servers)?;
     order(servers, &Order::Remove { name: name.clone(), lost: false, at_once: true })?;
-    if let [Some(old), Some(new)] = &sites
-        && let (Some(place), None) =
-            (old.settings.value("backup-to"), new.settings.value("backup-to"))
-    {
+    if let Some((place, cluster)) = plan.ended_backups {
         // So `explain --check` fails until the operator has chosen a place.
-        let waiting = [("backup-to".into(), Some(Text(place.into())))].into();
-        let own = Servers { addresses: servers.addresses.clone(), tls: servers.tls.clone() };
-        Chat::find(own, None)?.inherit(&waiting, old.cluster)?;
+        let waiting = [("backup-to".into(), Some(Text(place)))].into();
+        Chat::find(servers.clone(), None)?.inherit(&waiting, cluster)?;
     }
     if !watch(servers, &[Class::Site.of(name)].into())?.survey.homes.is_empty() {
         return Err(StartError::Other(format!("the removal of {name} was called off")));

@@ -251,7 +251,7 @@ fn a_message_over_the_limit_is_refused_here_and_others_go_on() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     let alice = in_lobby("alice", &server.address);
-    let error = alice.send_message(&"x".repeat(config::FRAME_BYTES_MAX), "lobby").unwrap_err();
+    let error = alice.send_message(&"x".repeat(framing::FRAME_BYTES_MAX), "lobby").unwrap_err();
     assert!(error.to_string().contains("the limit is 1048576"), "{error}");
     alice.send_message("short", "lobby").unwrap();
     assert!(alice.wait_acknowledged(SOON));

@@ -142,6 +142,16 @@ pub(crate) struct Report {
 }
 
 impl Report {
+    /// The places and the mail server that are disabled since this chat was restored from `original`.
+    pub(crate) fn inherited_from(&self, original: ClusterId) -> BTreeMap<String, Option<Text>> {
+        let rows = self.rows.iter().filter(|row| is_of_one_chat(&row.name));
+        rows.filter_map(|row| {
+            let (value, _) = row.waits.clone().filter(|(_, chat)| *chat == original)?;
+            Some((row.name.clone(), Some(Text(value))))
+        })
+        .collect()
+    }
+
     /// The value of the setting `name`, unless that is off or has its default.
     pub(crate) fn value(&self, name: &str) -> Option<&str> {
         let row = self.rows.iter().find(|row| row.name == name && row.source != Source::Default)?;

@@ -5,6 +5,7 @@
 //!            ◀─ Progress ─┘                   finish ◀──┘
 //! ```
 
+use super::planning::PlanQueue;
 use crate::domain::ClusterId;
 use crate::domain::content::operation::{
     BackupStatus, BucketStatus, DiskStatus, Operation, Order, Ownership, Progress, Skip, Task,
@@ -20,6 +21,8 @@ pub(crate) struct Jobs {
     /// The running and the finished orders, the oldest first.
     orders: Vec<(Order, Progress)>,
     pub(crate) reports: Reports,
+    /// `None` in a node without threads, which makes no plans.
+    pub(crate) plans: Option<PlanQueue>,
 }
 
 /// What the workers for files and backups last found. [`Operation`] explains the fields.
@@ -58,6 +61,11 @@ impl Jobs {
         }
         self.orders.push((order, Progress::Working));
         Progress::Working
+    }
+
+    /// Whether `order` was submitted before.
+    pub(crate) fn knows(&self, order: &Order) -> bool {
+        self.orders.iter().any(|(known, _)| known == order)
     }
 
     /// The oldest unfinished order whose task `is_wanted`.

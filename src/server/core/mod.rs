@@ -54,6 +54,7 @@ pub(crate) mod members;
 pub mod neighbours;
 mod other_sites;
 pub mod peers;
+pub(crate) mod planning;
 pub mod presence;
 pub(crate) mod replays;
 mod request;

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 
+use crate::domain::content::plan::PlanRequest;
 use crate::domain::ids::partners;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
@@ -91,9 +92,10 @@ impl ServerNode {
             Kind::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
             Kind::Hello => self.handle_hello(request)?,
             Kind::ClientJoin => return self.handle_client_join(request),
-            Kind::Status => match msg.content.parse() {
-                Ok(order) => self.answer_order(request, order)?,
-                Err(_) => self.answer_status(request, reader)?,
+            Kind::Status => match (msg.content.parse(), msg.content.parse()) {
+                (Ok(order), _) => self.answer_order(request, order)?,
+                (_, Ok(PlanRequest { intent })) => self.answer_plan(request, intent)?,
+                _ => self.answer_status(request, reader)?,
             },
             Kind::Audit
             | Kind::Certificate

@@ -350,7 +350,7 @@ impl RunningServer {
         spawn("log-reader", Shell::read_log)?;
         #[cfg(feature = "replicated-log")]
         if shell.node.lock().log_engine().is_some() {
-            super::workers::start(shell, data)?;
+            super::workers::start(shell, data, self.address)?;
         }
         for (name, listener, is_for_irc) in
             [("tcp-accept", Some(listener), false), ("irc-accept", irc_listener, true)]

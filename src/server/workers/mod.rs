@@ -8,12 +8,14 @@
 //! | `sign_on` | each server | `provider` renews the keys; `sign-on` starts a `verifier` for each login |
 //! | `files` | each server | `files` fetches and removes shared files; `bucket` with `--files-at`; `backup` with `--backup-to` |
 //! | `search` | each server | `indexer` fills the index, and `searcher` answers from it |
+//! | [`planner`] | each server | `planner` starts a `plan` for each operator's request that waits for its consequences |
 //! | [`settings`] | each server | `settings` gives the chat's new settings to the other jobs |
 //!
 //! The leader's jobs are state machines without I/O: see `leader`. Their threads, in `carrier`, only carry requests and answers.
 //! No job locks the node itself: each one calls [`Shell::with_engine`] or [`Shell::step_engine`].
 
 use std::io;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -29,6 +31,7 @@ pub(super) mod files;
 pub(super) mod leader;
 #[cfg(feature = "mail")]
 pub(crate) mod mail;
+mod planner;
 #[cfg(feature = "push")]
 pub(super) mod push;
 #[cfg(feature = "search")]
@@ -37,8 +40,12 @@ mod settings;
 #[cfg(feature = "oidc")]
 pub(crate) mod sign_on;
 
-/// Starts the jobs. The design must have a replicated log. `data` is the data folder.
-pub(super) fn start(shell: &Arc<Shell>, data: Option<&Path>) -> io::Result<()> {
+/// Starts the jobs. The design must have a replicated log. `data` is the data folder, and the server listens at `address`.
+pub(super) fn start(
+    shell: &Arc<Shell>,
+    data: Option<&Path>,
+    address: SocketAddr,
+) -> io::Result<()> {
     #[cfg(feature = "push")]
     push::start(shell)?;
     #[cfg(feature = "mail")]
@@ -49,5 +56,6 @@ pub(super) fn start(shell: &Arc<Shell>, data: Option<&Path>) -> io::Result<()> {
     data.map_or(Ok(()), |data| search::start(shell, data))?;
     #[cfg(feature = "web")]
     data.map_or(Ok(()), |data| files::start(shell, data))?;
+    planner::start(shell, address)?;
     settings::start(shell)
 }

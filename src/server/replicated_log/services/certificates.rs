@@ -2,6 +2,7 @@
 
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{AcmeStatus, CertificateRequest, Plan, name_at};
+use crate::domain::content::plan::Intent;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{ClusterId, Key, Kind, Message};
 use crate::server::chat_state::certificates::CertificateEntry;
@@ -32,6 +33,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let cluster = cluster_of(engine, core).filter(|_| core.is_ready());
     let cluster = cluster.ok_or_else(|| not_ready(&msg.message_id, "the server is starting"))?;
+    if let CertificateRequest::TakeOver { from } = asked {
+        core.must_displace_nothing(request, Intent::TakeOver { from: Some(from) })?;
+    }
     let request = Request { session, ..request };
     let entry = request.entry(&CertificateEntry::Asked { cluster, request: asked });
     engine.submit_change(core, request, session, entry)

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::{Rules, choices, cluster_of, consequences, follow, keepers, report, values_of};
+use crate::domain::content::plan::Intent;
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::settings::WORDS_FOR_NONE;
 use crate::domain::content::settings::{
@@ -117,10 +118,28 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if !engine.storage.now.has_rules(V0_5) {
         must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
+    if let Some(original) = taken_over_by(&asked, engine, core) {
+        core.must_displace_nothing(request, Intent::TakeOver { from: Some(original) })?;
+    }
     let entry =
         SettingsEntry { version: asked.version.unwrap_or(checked.version), choices: chosen };
     let request = Request { session, ..request };
     engine.submit_change(core, request, session, request.entry(&entry))
+}
+
+/// The original of this restored chat, if `asked` is the step of `backups take-over` that enables all inherited settings.
+///
+/// Released commands do not say so. But only that step has an `attempt` without a `version`, because it follows no check.
+fn taken_over_by(asked: &SettingsRequest, engine: &LogEngine, core: &Core) -> Option<ClusterId> {
+    if asked.attempt == 0 || asked.version.is_some() || asked.of.is_some() {
+        return None;
+    }
+    let mut inherited =
+        report(engine, core).rows.into_iter().filter(|row| is_of_one_chat(&row.name));
+    inherited.find_map(|row| {
+        let (value, original) = row.waits?;
+        (asked.values.get(&row.name) == Some(&Some(Text(value)))).then_some(original)
+    })
 }
 
 /// Checks each value of `asked` by itself.

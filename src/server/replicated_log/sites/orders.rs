@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::handover::awaited_files;
 use super::{Answer, LogEngine};
+use crate::domain::content::plan::Intent;
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
@@ -126,6 +127,14 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         request.reply(core, &listing(engine, core, &[]));
         return Ok(());
     };
+    let witnesses = match &turn {
+        Turn::Resume(_) => Some(Vec::new()),
+        Turn::Rejoin { other, .. } => Some(other.1.addresses.clone()),
+        _ => None,
+    };
+    if let Some(to) = witnesses {
+        core.must_displace_nothing(request, Intent::ResumeSite { to })?;
+    }
     engine.submit_change(
         core,
         Request { session, ..request },

@@ -1,41 +1,26 @@
-//! The plans of the commands that move data between sites, give a site up, or resume one. They ask the other sites directly.
-
-#![expect(clippy::disallowed_methods, reason = "the shell waits between two looks")]
+//! The plans of the commands that move data between sites, or give a site up.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use super::Plan;
-use super::take_over::must_be_gone;
-use crate::cli::connect::Servers;
-use crate::cli::render::counted;
-use crate::cli::site::moves::{find_subjects, survey, words};
-use crate::cli::site::others::Neighbour;
-use crate::cli::site::{order, resuming};
-use crate::client::fetch_status;
-use crate::domain::Address;
+use super::neighbour::{Neighbour, order, survey};
+use crate::client::servers::Servers;
+use crate::domain::content::plan::{Asks, Plan};
 use crate::domain::content::settings::RETENTION;
-use crate::domain::content::sites::{LinkState, Standing};
+use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
+use crate::domain::plural::counted;
 use crate::error::StartError;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::survey::Survey;
-use crate::server::replicated_log::sites::orders::{Listing, Order};
+use crate::server::replicated_log::sites::orders::Order;
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// How often `site resume` looks before it believes that another site hears the original. A silent link is closed after four seconds.
-const LOOKS_MAX: usize = 16;
-
-pub(super) fn of_rooms(names: &[String], to: &Name, servers: &Servers) -> Result<Plan, StartError> {
-    of_move(find_subjects(Class::Room, names, servers)?, to, servers)
-}
-
-pub(super) fn of_accounts(
-    names: &[String],
-    to: &Name,
-    servers: &Servers,
-) -> Result<Plan, StartError> {
-    of_move(find_subjects(Class::Person, names, servers)?, to, servers)
+pub(crate) fn words(Subject { class, name }: &Subject) -> String {
+    match class {
+        Class::Site => format!("the site {name}"),
+        Class::Team => "the role of the first site".into(),
+        Class::Person => format!("the account {name}"),
+        _ => format!("the room {name}"),
+    }
 }
 
 pub(super) fn of_removal(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
@@ -50,10 +35,16 @@ pub(super) fn of_removal(name: &Name, servers: &Servers) -> Result<Plan, StartEr
     if status.links.iter().any(|link| *link.site == **name && link.state == LinkState::Down) {
         return Ok(Plan::blocked(format!("the site {name} cannot be reached")));
     }
-    of_move([Class::Site.of(name)].into(), &status.name, servers)
+    of_move(Class::Site, &[name.to_string()], &status.name, servers)
 }
 
-fn of_move(subjects: BTreeSet<Subject>, to: &str, servers: &Servers) -> Result<Plan, StartError> {
+pub(super) fn of_move(
+    class: Class,
+    names: &[String],
+    to: &str,
+    servers: &Servers,
+) -> Result<Plan, StartError> {
+    let subjects: BTreeSet<_> = names.iter().map(|name| class.of(name)).collect();
     let (listing, mut plan) = (survey(servers, subjects.clone())?, Plan::default());
     let Survey { homes, sites, .. } = &listing.survey;
     if let Some(unknown) = subjects.iter().find(|subject| !homes.contains_key(subject)) {
@@ -68,9 +59,9 @@ fn of_move(subjects: BTreeSet<Subject>, to: &str, servers: &Servers) -> Result<P
     }
     for (from, subjects) in by_home {
         let [old, new] = [from, to].map(|name| Neighbour::find(name, &listing, servers));
-        match old.and_then(|old| compare(&old, &new?, &subjects, &mut plan)) {
-            Ok(()) => {}
-            Err(error) => plan.lose(format!("The sites {from} and {to} cannot be compared, so this may end backups or lose old messages: {error}")),
+        if let Err(error) = old.and_then(|old| compare(&old, &new?, &subjects, &mut plan)) {
+            plan.is_partial = true;
+            plan.lose(format!("The sites {from} and {to} cannot be compared, so this may end backups or lose old messages: {error}"));
         }
     }
     Ok(plan)
@@ -87,6 +78,8 @@ fn compare(
     let is_removal = subjects.contains(&Class::Site.of(from));
     let ends = |name| old.settings.value(name).is_some() && new.settings.value(name).is_none();
     if ends("backup-to") {
+        plan.ended_backups =
+            old.settings.value("backup-to").map(|place| (place.into(), old.cluster));
         plan.lose(format!("The site {from} makes backups, and {to} makes none. To keep them, first set backup-to at {to}."));
     }
     if ends("smtp-server") && subjects.iter().any(|subject| subject.class != Class::Room) {
@@ -143,7 +136,9 @@ fn compare(
 }
 
 pub(super) fn of_lost_site(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
-    let (listing, mut plan) = (survey(servers, [Class::Site.of(name)].into())?, Plan::default());
+    let listing = survey(servers, [Class::Site.of(name)].into())?;
+    // `--lost` is the consent of a script. A person is asked, because this cannot be undone.
+    let mut plan = Plan::asking(Asks::InTerminal);
     let Survey { homes, accounts, sole_rooms: (count, rooms), .. } = &listing.survey;
     if homes.is_empty() {
         return Ok(Plan::blocked(format!("there is no site {name}")));
@@ -158,7 +153,7 @@ pub(super) fn of_lost_site(name: &Name, servers: &Servers) -> Result<Plan, Start
     if !rooms.is_empty() {
         plan.note(format!("These private rooms are among them: {}", rooms.join(", ")));
     }
-    let settings = servers.ask(|address, tls| fetch_status(address, "", tls))?.operation.settings;
+    let settings = servers.status()?.operation.settings;
     if settings.as_ref().is_some_and(|report| report.value("backup-to").is_none()) {
         plan.note("This site makes no backups of what it takes over.".into());
     }
@@ -166,72 +161,4 @@ pub(super) fn of_lost_site(name: &Name, servers: &Servers) -> Result<Plan, Start
         plan.lose(format!("The retention of this site then applies to the rooms of {name}, and deletes their old messages."));
     }
     Ok(plan)
-}
-
-/// Fails if the cluster that the site has been until now still runs.
-pub(super) fn of_resuming(to: &[Address], servers: &Servers) -> Result<Plan, StartError> {
-    let (listing, mut plan) = (order(servers, &Order::List)?, Plan::default());
-    let (name, known) = match &listing.status {
-        Some(status) if status.standing == Standing::Restored => (status.name.clone(), listing),
-        None if !to.is_empty() => {
-            resuming::find_first_site(to, servers).map(|found| (found.name, found.listing))?
-        }
-        _ => return Ok(plan),
-    };
-    let what = format!("the site {name}");
-    let is_gone = |listing: &Listing| {
-        let former = listing.survey.sites.get(&name).cloned();
-        former.map_or(Ok(()), |former| must_be_gone(&what, former, servers.tls.as_ref()))
-    };
-    is_gone(&known)?;
-    plan.note("Logins, and private rooms and conversations that no other site stores, stay as this cluster has them.".into());
-    let mut has_witness = known.survey.sites.len() == 1;
-    let (own_rooms, mut arrived) = ([Class::Site.of(&name)].into(), BTreeMap::new());
-    for (site, (_, addresses)) in known.survey.sites.iter().filter(|(site, _)| **site != name) {
-        let witness = Servers { addresses: addresses.clone(), tls: servers.tls.clone() };
-        let Ok(listing) = order(&witness, &Order::List) else { continue };
-        // Another copy may have resumed since the backup.
-        if listing.survey.sites.get(&name) != known.survey.sites.get(&name) {
-            is_gone(&listing)?;
-        }
-        must_not_hear(&name, &witness)?;
-        has_witness = true;
-        let stock = |site| {
-            Neighbour::find(site, &known, servers)
-                .and_then(|site| Ok((site.stock(&own_rooms)?, site.settings)))
-        };
-        if let (Ok((here, own)), Ok((there, other))) = (stock(&name), stock(site))
-            && RETENTION
-                .iter()
-                .any(|name| own.value(name).is_some_and(|value| other.value(name) != Some(value)))
-        {
-            arrived.extend(there.into_iter().filter(|(room_id, _)| !here.contains_key(room_id)));
-        }
-    }
-    if !arrived.is_empty() {
-        let messages = counted(arrived.values().map(|(count, _)| count).sum(), "message");
-        plan.lose(format!(
-            "The backup does not know that {} with {messages} came to this site. This site's retention then applies to them; to keep them, first set retain.",
-            counted(arrived.len() as u64, "room")
-        ));
-    }
-    if !has_witness {
-        plan.lose(format!("No other site answers, so nothing shows that the former {name} is gone. If it still runs, this cluster replaces it."));
-    }
-    Ok(plan)
-}
-
-/// Fails if the site `witness` keeps a link to the site `name`.
-fn must_not_hear(name: &str, witness: &Servers) -> Result<(), StartError> {
-    for _ in 0..LOOKS_MAX {
-        let links =
-            order(witness, &Order::List)?.status.into_iter().flat_map(|status| status.links);
-        if !links.filter(|link| link.site == name).any(|link| link.state == LinkState::Up) {
-            return Ok(());
-        }
-        std::thread::sleep(LOOK_INTERVAL);
-    }
-    Err(StartError::Other(format!(
-        "the site {name} still runs, because another site has a link to it; nothing was changed. Stop it first, unless this cluster is only a trial"
-    )))
 }

@@ -1,15 +1,14 @@
 //! The plans of the commands that remove a server, an account or the public certificates.
 
-use super::Plan;
-use crate::cli::connect::Servers;
-use crate::cli::names;
-use crate::cli::render::counted;
 use crate::client::Operator;
+use crate::client::servers::Servers;
 use crate::client::status_query::ask;
 use crate::domain::NodeId;
+use crate::domain::content::plan::{Asks, Plan};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::{MemberContent, MemberRole, MemberStatus};
 use crate::domain::ids::Name;
+use crate::domain::plural::counted;
 use crate::error::StartError;
 
 /// How many further voters may fail among these `members`.
@@ -39,34 +38,25 @@ pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
     plan
 }
 
-pub(super) fn of_account(
-    (name, typed): (&Name, &str),
-    with_messages: bool,
-    servers: &Servers,
-) -> Result<Plan, StartError> {
-    let (mut plan, mut name) = (Plan::default(), name.clone());
-    if with_messages {
-        names::find_account(&mut name, typed, servers)?;
-        let question = Resolve::one(Sought::Person, &name, Prefer::Id).with_id("resolve");
-        // Servers before version 0.6 do not count.
-        let found = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls));
-        if let Some(meaning) = found.ok().and_then(|mut answer| answer.found.pop())
-            && meaning.messages > 0
-            && meaning.ids.iter().all(|id| **id == *name)
-        {
-            plan.lose(format!(
-                "This deletes up to {} of one account for good.",
-                counted(meaning.messages, "message")
-            ));
-        }
+pub(super) fn of_account(name: &Name, servers: &Servers) -> Plan {
+    let mut plan = Plan::asking(Asks::Never);
+    let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
+    // Servers before version 0.6 do not count.
+    let found = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls));
+    if let Some(meaning) = found.ok().and_then(|mut answer| answer.found.pop())
+        && meaning.messages > 0
+        && meaning.ids.iter().all(|id| **id == **name)
+    {
+        plan.lose(format!(
+            "This deletes up to {} of one account for good.",
+            counted(meaning.messages, "message")
+        ));
     }
-    Ok(plan)
+    plan
 }
 
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(super) fn of_certificates(servers: &Servers) -> Result<Plan, StartError> {
-    let mut plan = Plan::default();
-    let status = servers.ask(|address, tls| crate::client::fetch_status(address, "", tls))?;
+    let (mut plan, status) = (Plan::asking(Asks::Never), servers.status()?);
     let names = status.operation.acme.iter().flat_map(|acme| &acme.names);
     let count = names.filter(|name| name.until_ms.is_some()).count() as u64;
     if count > 0 {

@@ -1,34 +1,52 @@
-//! What a command learns of a site by asking that site's servers.
+//! What a plan learns of a site by asking that site's servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ask_site;
-use crate::cli::connect::Servers;
-use crate::cli::explain::ask_everyone;
-use crate::domain::ClusterId;
+use serde::de::DeserializeOwned;
+
+use super::answering;
+use crate::client::servers::Servers;
+use crate::client::status_query::{QueryError, ask};
 use crate::domain::content::Release;
 use crate::domain::content::settings::Report;
+use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::server::chat_state::sites::directory::Subject;
 use crate::server::chat_state::sites::survey::Stock;
 use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 
+pub(crate) fn order(servers: &Servers, order: &Order) -> Result<Listing, QueryError> {
+    ask_site(servers, order)
+}
+
+fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, QueryError> {
+    let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
+    servers.ask(|address, tls| ask(address, &request, tls))
+}
+
+pub(crate) fn survey(
+    servers: &Servers,
+    subjects: BTreeSet<Subject>,
+) -> Result<Listing, QueryError> {
+    order(servers, &Order::Survey { subjects })
+}
+
 /// A site that answers.
-pub(crate) struct Neighbour {
-    pub(crate) name: String,
-    pub(crate) cluster: ClusterId,
-    pub(crate) settings: Report,
+pub(super) struct Neighbour {
+    pub(super) name: String,
+    pub(super) cluster: ClusterId,
+    pub(super) settings: Report,
     /// How many of its voters may fail.
-    pub(crate) spare_voters: u64,
+    pub(super) spare_voters: u64,
     /// Whether all of its servers that answer run version 0.6 or later.
-    pub(crate) is_current: bool,
+    pub(super) is_current: bool,
     servers: Servers,
 }
 
 impl Neighbour {
     /// The site `name`, which may be that of `own`. `listing` comes from `own`.
-    pub(crate) fn find(name: &str, listing: &Listing, own: &Servers) -> Result<Self, StartError> {
+    pub(super) fn find(name: &str, listing: &Listing, own: &Servers) -> Result<Self, StartError> {
         let is_own = listing.status.as_ref().is_some_and(|status| status.name == name);
         let known = if is_own {
             Some((listing.own.cluster, own.addresses.clone()))
@@ -37,12 +55,9 @@ impl Neighbour {
         };
         let (cluster, addresses) = known
             .ok_or_else(|| StartError::Other("this site needs version 0.6 for that".into()))?;
-        let answers = ask_everyone(addresses, own.tls.as_ref()).into_iter();
-        let answered = answers.filter_map(|answer| Some((answer.address, answer.status.ok()?)));
-        let (addresses, statuses): (Vec<_>, Vec<_>) =
-            answered.filter(|(_, status)| status.cluster_id == Some(cluster)).unzip();
+        let (servers, statuses) = answering(Some(cluster), addresses, own);
         if statuses.is_empty() {
-            return Err(StartError::Other(format!("no server of {name} answers this machine")));
+            return Err(StartError::Other(format!("no server of {name} answers")));
         }
         // One server with a place is enough for backups.
         let reports = statuses.iter().filter_map(|status| status.operation.settings.as_ref());
@@ -65,12 +80,12 @@ impl Neighbour {
             is_current: statuses.iter().all(|status| {
                 status.operation.version.as_deref().map(Release::of) >= Some(RULES_0_6_SINCE)
             }),
-            servers: Servers { addresses, tls: own.tls.clone() },
+            servers,
         })
     }
 
     /// What it stores of the rooms that would move with `subjects`. See [`Stock::rooms`].
-    pub(crate) fn stock(
+    pub(super) fn stock(
         &self,
         subjects: &BTreeSet<Subject>,
     ) -> Result<BTreeMap<String, (u64, bool)>, StartError> {

@@ -1,0 +1,131 @@
+//! The plan of `backups take-over`, and the evidence that the original chat is gone.
+//!
+//! The original counts as gone if none of its servers answers, and it has made no backup since the restore.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{own_cluster, still_answers};
+use crate::client::servers::Servers;
+use crate::domain::ClusterId;
+use crate::domain::content::operation::{Original, Ownership};
+use crate::domain::content::plan::{Asks, Plan};
+use crate::domain::content::settings::{SettingsAnswer, SettingsRequest, Text};
+use crate::domain::content::{ClusterStatus, Release};
+use crate::domain::plural::counted;
+use crate::error::StartError;
+use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+
+/// New values of settings, by name.
+type Wanted = BTreeMap<String, Option<Text>>;
+
+fn name_of(chat: Option<ClusterId>) -> String {
+    chat.map_or("the other chat".into(), |id| format!("the chat {id}"))
+}
+
+/// Only the server that has restored `chat` knows it.
+fn find_original(chat: Option<ClusterId>, statuses: &[ClusterStatus]) -> Option<&Original> {
+    let mut originals = statuses.iter().filter_map(|status| status.operation.original.as_ref());
+    originals.find(|original| chat.is_none_or(|id| id == original.cluster))
+}
+
+/// What shows that `chat` still runs.
+pub(super) fn sign_of_life(
+    chat: Option<ClusterId>,
+    servers: &Servers,
+) -> Result<Option<String>, StartError> {
+    let (_, statuses) = own_cluster(servers)?;
+    Ok(find_original(chat, &statuses).and_then(|original| {
+        let addresses = original.addresses.iter().cloned().collect();
+        still_answers(&name_of(chat), (original.cluster, addresses), servers)
+    }))
+}
+
+/// The settings that a take-over from `original` enables.
+pub(crate) fn waiting_settings(statuses: &[ClusterStatus], original: ClusterId) -> Wanted {
+    let reports = statuses.iter().flat_map(|status| &status.operation.settings);
+    reports.flat_map(|report| report.inherited_from(original)).collect()
+}
+
+/// When each backup of `chat` began that a server would find with these `values`, in milliseconds since 1970.
+fn list_backups(
+    chat: ClusterId,
+    values: &Wanted,
+    servers: &Servers,
+    statuses: &[ClusterStatus],
+) -> Result<BTreeSet<u64>, StartError> {
+    let request = SettingsRequest {
+        values: values.clone(),
+        check: true,
+        attempt: fastrand::Rng::new().u32(..).into(),
+        backups_of: Some(chat),
+        ..SettingsRequest::default()
+    };
+    let has_leader = statuses.iter().any(|status| status.leader.is_some());
+    let mut times = BTreeSet::new();
+    for (at, status) in statuses.iter().enumerate() {
+        let is_cut_off = has_leader && status.leader.is_none();
+        if !is_cut_off
+            && status.operation.version.as_deref().map(Release::of) >= Some(MIGRATE_SINCE)
+            && let SettingsAnswer::Checked(checked) = servers.ask_settings(Some(at), &request)?
+        {
+            times.extend(checked.backups_ms);
+        }
+    }
+    Ok(times)
+}
+
+pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, StartError> {
+    let (servers, statuses) = own_cluster(servers)?;
+    let (mut plan, name) = (Plan::asking(Asks::Never), name_of(chat));
+    let other = chat.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
+    let waiting = other.map(|id| waiting_settings(&statuses, id)).unwrap_or_default();
+    let backups_ms = match other {
+        Some(id) => list_backups(id, &waiting, &servers, &statuses)?,
+        None => BTreeSet::new(),
+    };
+    let taken = parts_taken(&statuses, chat, &waiting, backups_ms.len());
+    if taken.is_empty() {
+        return Ok(Plan::blocked(format!("this chat has nothing to take over from {name}")));
+    }
+    plan.lose(format!("This chat takes over from {name}: {}.", taken.join("; ")));
+    let Some(original) = find_original(chat, &statuses) else {
+        plan.lose(format!(
+            "No server knows the addresses of {name}, so check yourself that it is gone."
+        ));
+        return Ok(Plan { asks: Asks::InTerminal, ..plan });
+    };
+    let newer = backups_ms.iter().filter(|ms| **ms > original.restored_ms).count() as u64;
+    if newer > 0 {
+        plan.asks = Asks::Always;
+        plan.lose(format!("Since the restore, {name} has made {}. It may still run, and this chat lacks its later messages.", counted(newer, "backup")));
+    }
+    Ok(plan)
+}
+
+/// What would pass from `chat` to the chat with these `statuses`.
+fn parts_taken(
+    statuses: &[ClusterStatus],
+    chat: Option<ClusterId>,
+    waiting: &Wanted,
+    backups: usize,
+) -> Vec<String> {
+    let mut operations = statuses.iter().map(|status| &status.operation);
+    let is_owner = |owner| {
+        owner == Some(Ownership::Unnamed) || chat.is_some() && owner == chat.map(Ownership::Other)
+    };
+    let has_bucket = operations.clone().any(|operation| is_owner(operation.bucket_owner));
+    let orders = chat.is_some()
+        && operations
+            .any(|operation| operation.acme.as_ref().is_some_and(|acme| acme.left_to == chat));
+    let parts = [
+        (backups > 0, format!("{}, which it deletes later", counted(backups as u64, "backup"))),
+        (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
+        (
+            has_bucket || waiting.contains_key("files-at"),
+            "the bucket, where it deletes the files that its people delete".into(),
+        ),
+        (orders, "the orders of certificates".into()),
+        (waiting.contains_key("smtp-server"), "sending mail".into()),
+    ];
+    parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
+}
