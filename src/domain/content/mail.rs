@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::settings::Text;
 use crate::domain::Message;
-use crate::domain::host_name::ascii_host;
+use crate::domain::host_name::{ascii_host, fits_context};
 use crate::domain::ids::Name;
 
 /// The longest address, and its longest part before the `@`, in bytes (RFC 5321).
@@ -55,7 +55,8 @@ impl Email {
 /// The address in `text`, without a name, a scheme, invisible characters or the separator of a list.
 fn bare_address(text: &str) -> Result<String, String> {
     let is_invisible = |c| matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
-    let text = text.replace(is_invisible, "");
+    let kept = text.char_indices().filter(|(at, c)| !is_invisible(*c) || fits_context(text, *at));
+    let text: String = kept.map(|(_, c)| c).collect();
     let text = text.trim().trim_end_matches([',', ';']).trim_end();
     let (name, address) =
         text.strip_suffix('>').and_then(|text| text.rsplit_once('<')).unwrap_or(("", text));
@@ -228,6 +229,19 @@ mod tests {
         for text in wrong.split('|').chain(long.iter().map(String::as_str)) {
             assert!(Email::parse(text).is_err(), "{text:?}");
         }
+    }
+
+    #[test]
+    fn a_domain_keeps_the_signs_that_its_language_needs() {
+        for (typed, domain) in [
+            ("\u{645}\u{6cc}\u{200c}\u{631}\u{648}", "xn--wgb3bk04c632h"),
+            ("col·legi", "xn--collegi-xma"),
+            ("ア・イ", "xn--ccke4x"),
+            ("a\u{200c}b", "ab"),
+        ] {
+            assert_eq!(Email::parse(&format!("a@{typed}")).unwrap().domain(), domain);
+        }
+        assert!(Email::parse("a@a·b").is_err() && Email::parse("a@a・b").is_err());
     }
 
     #[test]
