@@ -16,16 +16,21 @@ use super::trim;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Field {
     User,
-    Secret,
+    AccessKey,
+    Password,
+    SecretKey,
     Token,
 }
 
 /// The labels of each field, in small letters and without separators.
-const LABELS: [(Field, &str); 3] = [
-    (Field::User, "accesskeyid accesskey user username"),
-    (Field::Secret, "secretaccesskey secretkey clientsecret secret password passwd pass pwd pw"),
+const LABELS: [(Field, &str); 5] = [
+    (Field::User, "user username"),
+    (Field::AccessKey, "accesskeyid accesskey"),
+    (Field::Password, "clientsecret secret password passwd pass pwd pw"),
+    (Field::SecretKey, "secretaccesskey secretkey"),
     (Field::Token, "sessiontoken securitytoken"),
 ];
+const SECRETS: &[Field] = &[Field::Password, Field::SecretKey];
 
 /// The keys for an object store.
 #[derive(PartialEq, Eq)]
@@ -48,11 +53,16 @@ impl StoreKeys {
                 _ => return Err(STORE_FORM.into()),
             }
         } else {
-            let access = only(&fields, Field::User)?
+            // AWS lists a user and a password beside the keys. MinIO gives these names to the keys themselves.
+            let either = |key, other| match only(&fields, &[key])? {
+                None => only(&fields, &[other]),
+                found => Ok(found),
+            };
+            let access = either(Field::AccessKey, Field::User)?
                 .ok_or("it has no access key, such as aws_access_key_id")?;
-            let secret = only(&fields, Field::Secret)?
+            let secret = either(Field::SecretKey, Field::Password)?
                 .ok_or("it has no secret key, such as aws_secret_access_key")?;
-            (access, secret, only(&fields, Field::Token)?)
+            (access, secret, only(&fields, &[Field::Token])?)
         };
         // The access key and the token go into each URL, so neither may be the secret key of a file that has a further first line.
         let is_shifted = token.is_some()
@@ -91,7 +101,7 @@ const STORE_FORM: &str = "it must have two lines, the access key and the secret 
 ///
 /// A single line that is no labelled secret is the whole secret, because a generated one can look like `XK_QZ=9fj2`.
 pub(crate) fn secret(text: &str) -> Result<String, String> {
-    let labelled = labelled(text).and_then(|fields| only(&fields, Field::Secret));
+    let labelled = labelled(text).and_then(|fields| only(&fields, SECRETS));
     match (labelled, &plain_lines(text)[..]) {
         (Ok(Some(secret)), _) => Ok(secret),
         (_, [line]) => Ok((*line).into()),
@@ -106,7 +116,8 @@ pub(crate) fn secret(text: &str) -> Result<String, String> {
 /// The user and the password in `text`.
 pub(crate) fn login(text: &str) -> Result<(String, String), String> {
     let fields = labelled(text)?;
-    match (only(&fields, Field::User)?, only(&fields, Field::Secret)?, &plain_lines(text)[..]) {
+    let user = only(&fields, &[Field::User, Field::AccessKey])?;
+    match (user, only(&fields, SECRETS)?, &plain_lines(text)[..]) {
         (Some(user), Some(password), _) => Ok((user, password)),
         (None, None, [user, password]) => Ok(((*user).into(), (*password).into())),
         _ => Err("it must have two lines, the user and the password".into()),
@@ -122,9 +133,10 @@ fn plain_lines(text: &str) -> Vec<&str> {
     lines
 }
 
-/// The value of `field`, unless `fields` have several different ones.
-fn only(fields: &[(Field, String)], field: Field) -> Result<Option<String>, String> {
-    let mut values = fields.iter().filter(|(kind, _)| *kind == field).map(|(_, value)| value);
+/// The value of the `wanted` fields, unless `fields` have several different ones.
+fn only(fields: &[(Field, String)], wanted: &[Field]) -> Result<Option<String>, String> {
+    let mut values =
+        fields.iter().filter(|(kind, _)| wanted.contains(kind)).map(|(_, value)| value);
     let first = values.next();
     if values.any(|other| Some(other) != first) {
         return Err("it has several keys or passwords; leave only those that are meant".into());
@@ -159,24 +171,29 @@ fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
     let lines: Vec<&str> = text.lines().map(trim).filter(|line| !line.is_empty()).collect();
     let columns: Vec<_> =
         lines.first().iter().flat_map(|head| head.split(',')).map(field_of).collect();
-    if columns.len() > 1 && columns.contains(&Some(Field::Secret)) && lines.len() > 1 {
+    if columns.len() > 1
+        && columns.iter().flatten().any(|field| SECRETS.contains(field))
+        && lines.len() > 1
+    {
         let cells = lines[1..].iter().flat_map(|row| columns.iter().zip(row.split(',')));
         return Ok(cells
-            .filter_map(|(field, cell)| Some(((*field)?, unquoted(cell).into())))
+            .filter_map(|(field, cell)| Some(((*field)?, unquoted(cell, None))))
             .collect());
     }
     for line in profile(&lines)?.iter().filter(|line| !line.starts_with(['#', ';'])) {
         let pairs = [line.split_once('='), line.split_once(": ")].into_iter().flatten();
+        // PowerShell has `$Env:NAME="…"`.
+        let escape = if line.starts_with('$') { '`' } else { '\\' };
         let pair = pairs
             .min_by_key(|(label, _)| label.len())
-            .map(|(label, value)| (field_of(label), unquoted(value)));
+            .map(|(label, value)| (field_of(label), unquoted(value, Some(escape))));
         if let Some((Some(field), value)) =
             pair.filter(|(_, value)| !value.trim_matches('=').is_empty())
         {
             if value.starts_with(['"', '\'']) && line.matches(&value[..1]).count() == 1 {
                 return Err("it has a quotation mark that is not closed".into());
             }
-            fields.push((field, value.into()));
+            fields.push((field, value));
         }
     }
     Ok(fields)
@@ -200,13 +217,33 @@ fn profile<'a>(lines: &'a [&'a str]) -> Result<&'a [&'a str], String> {
     Ok(rest.split(is_head).next().unwrap_or_default())
 }
 
-/// `value` without its quotes, or else without a comment after it.
-fn unquoted(value: &str) -> &str {
+/// `value` without its quotes and a comment after it. Between double quotes, `escape` works as in a shell.
+fn unquoted(value: &str, escape: Option<char>) -> String {
     let value = value.trim();
-    let quoted = ['"', '\'']
-        .into_iter()
-        .find_map(|quote| Some(value.strip_prefix(quote)?.rsplit_once(quote)?.0));
-    quoted.unwrap_or_else(|| value.split_once(" #").map_or(value, |(before, _)| before.trim_end()))
+    let quoted = ['"', '\''].into_iter().find_map(|quote| {
+        let rest = value.strip_prefix(quote)?;
+        let whole = up_to_quote(rest, quote, escape.filter(|_| quote == '"'));
+        whole.or_else(|| Some(rest.rsplit_once(quote)?.0.into()))
+    });
+    quoted.unwrap_or_else(|| {
+        value.split_once(" #").map_or(value, |(before, _)| before.trim_end()).into()
+    })
+}
+
+/// `text` up to the first `quote` that only a comment follows.
+fn up_to_quote(text: &str, quote: char, escape: Option<char>) -> Option<String> {
+    let (mut chars, mut value) = (text.chars(), String::new());
+    loop {
+        let next = chars.next()?;
+        let rest = chars.as_str().strip_prefix([';', ',']).unwrap_or(chars.as_str());
+        let is_comment =
+            || rest.starts_with([' ', '\t']) && rest.trim_start().starts_with(['#', ';']);
+        if next == quote && (rest.is_empty() || is_comment()) {
+            return Some(value);
+        }
+        let escapes = Some(next) == escape && chars.as_str().starts_with([next, quote, '$', '`']);
+        value.push(if escapes { chars.next()? } else { next });
+    }
 }
 
 #[cfg(test)]
@@ -223,6 +260,9 @@ mod tests {
             "export AWS_ACCESS_KEY_ID=\"KEY\"\n# AWS_SECRET_ACCESS_KEY=old\nexport AWS_SECRET_ACCESS_KEY='se/cret='",
             "$Env:AWS_ACCESS_KEY_ID=\"KEY\"\n$Env:AWS_SECRET_ACCESS_KEY=\"se/cret=\"",
             "Access Key: KEY\nSecret Key: se/cret=",
+            "User name,Password,Access key ID,Secret access key\nchat,console,KEY,se/cret=",
+            r#"{"AccessKey": {"UserName": "chat", "AccessKeyId": "KEY", "SecretAccessKey": "se/cret="}}"#,
+            "MINIO_ROOT_USER=KEY\nMINIO_ROOT_PASSWORD=se/cret=",
             "Access key ID,Secret access key\nKEY,se/cret=",
             r#"{"url": "https://s3.example", "accessKey": "KEY", "secretKey": "se/cret="}"#,
         ] {
@@ -248,6 +288,20 @@ mod tests {
             "[a]\naws_access_key_id=A\naws_secret_access_key=hidden\n[b]\naws_access_key_id=B",
         ] {
             assert!(!StoreKeys::parse(text).err().expect(text).contains("hidden"), "{text}");
+        }
+    }
+
+    #[test]
+    fn quotes_are_read_as_a_shell_reads_them() {
+        for (line, password) in [
+            (r#"SMTP_PASSWORD="abc" # from "vault""#, "abc"),
+            ("PASSWORD='a # b' # Ann's", "a # b"),
+            (r#"PASSWORD="a\$b\" # \\c\d""#, r#"a$b" # \c\d"#),
+            (r"PASSWORD='a\$b'", r"a\$b"),
+            (r#"$Env:PASSWORD="a\\`$b""#, r"a\\$b"),
+            (r#"PASSWORD="a"b""#, r#"a"b"#),
+        ] {
+            assert_eq!(secret(line).as_deref(), Ok(password), "{line}");
         }
     }
 
