@@ -73,6 +73,8 @@ class Transfers(FilesCase):
         ]:
             status, headers, body = team.http(server, "GET", path, headers={"Range": f"bytes={asked}"})
             self.assertEqual((status, headers["Content-Range"], body), wanted)
+        for tag, wanted in [(headers["ETag"], PICTURE[2:5]), ('"other"', PICTURE)]:
+            self.assertEqual(team.http(server, "GET", path, headers={"Range": "bytes=2-4", "If-Range": tag}).body, wanted)
         self.assertEqual(team.http(server, "GET", path + "x").status, 404)
         for name, data in [("a.svg", b"<svg onload='alert(1)'/>"), ("a.html", b"<html>"), ("a.png", b"<script>"), ("empty", b"")]:
             _, headers, body = team.http(server, "GET", alice.path(team.share(alice, data, name)))

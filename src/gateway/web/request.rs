@@ -76,6 +76,8 @@ pub(in crate::gateway) struct Head {
     pub(in crate::gateway) expects_continue: bool,
     /// The header Range.
     pub(in crate::gateway) range: Option<String>,
+    /// The header If-Range.
+    pub(in crate::gateway) if_range: Option<String>,
     /// Whether a proxy says that it has passed the request on. Anybody can claim that.
     pub(in crate::gateway) is_proxied: bool,
     /// The entries of `X-Forwarded-For`. `None` for one that is no address.
@@ -180,6 +182,7 @@ impl Head {
                 values.map(|it| it.value.trim_ascii().escape_ascii().to_string()).next_back()
             }),
             expects_continue: is_new && headers.has("expect", "100-continue"),
+            if_range: headers.all("if-range").next().map(String::from),
             range: headers.all("range").next().map(String::from),
             is_proxied,
             forwarded_for,

@@ -77,7 +77,9 @@ pub(in crate::gateway) fn send(
     let first = file.read_at(&mut first, 0).map(|count| &first[..count])?;
     let picture = media_of(first);
     let media = picture.or_else(|| recording_of(first));
-    let (status, range) = match head.range.as_deref().and_then(|text| range_of(text, size)) {
+    let asked =
+        head.range.as_deref().filter(|_| head.if_range.as_ref().is_none_or(|known| *known == tag));
+    let (status, range) = match asked.and_then(|text| range_of(text, size)) {
         _ if head.request.has_version(&tag) => (304, 0..0),
         None => (200, 0..size),
         Some(range) if range.is_empty() => (416, 0..0),
@@ -127,8 +129,7 @@ fn recording_of(bytes: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// The bytes of a file of `size` that the header Range means; empty if the file has none of them. `None` unless it names one range. The
-/// bytes at a path never change, so If-Range always holds.
+/// The bytes of a file of `size` that the header Range means; empty if the file has none of them. `None` unless it names one range.
 pub(crate) fn range_of(header: &str, size: u64) -> Option<Range<u64>> {
     let range = match header.strip_prefix("bytes=")?.split_once('-')? {
         ("", count) => size.saturating_sub(count.parse().ok()?)..size,
