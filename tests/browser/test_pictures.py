@@ -141,3 +141,6 @@ class Players(Case):
         team.share(bot, base64.b64decode(page.js("return file.bytes().then((bytes) => bytes.toBase64())")), "chart.png")
         page.until("the picture has no bars", lambda: shown(page, "chart.png") == [420, 280, 1200, 800])
         page.picture("players")
+
+        team.share(bot, sound.getvalue(), "no-picture.mp4")
+        page.wait_for("audio[aria-label='no-picture.mp4'] + button")

@@ -56,7 +56,8 @@ function picture({ file, name, preview, width, height }) {
 }
 
 /** The browser's player above the button that downloads the file. @param {"video" | "audio"} kind @param {SharedFile} shared @param {HTMLElement} button */
-function player(kind, { file, name }, button) {
+function player(kind, shared, button) {
+  const { file, name } = shared;
   const media = element(kind, { controls: true, preload: "metadata", playsInline: true, aria: { label: name } });
   // After a failure the file comes from another server, and goes on where it was.
   let [time, isPlaying] = [0, false];
@@ -64,7 +65,9 @@ function player(kind, { file, name }, button) {
     if (media.readyState > 0) [time, isPlaying] = [media.currentTime, !media.paused];
   };
   media.onloadedmetadata = () => {
-    if (time > 0) Object.assign(media, { currentTime: time, autoplay: isPlaying });
+    // The file has no picture, or the browser lacks its codec.
+    if (media.videoWidth === 0) media.parentElement?.replaceWith(player("audio", shared, button));
+    else if (time > 0) Object.assign(media, { currentTime: time, autoplay: isPlaying });
   };
   // A tap on the controls must not open the menu of the message.
   media.onclick = (event) => event.stopPropagation();
