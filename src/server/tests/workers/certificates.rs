@@ -16,6 +16,7 @@ struct Authority {
     issued: usize,
     is_busy_at_finalize: bool,
     fails_validations: bool,
+    has_no_renewal_info: bool,
     /// The day on which it wants a renewal, since 1970.
     window: Option<&'static str>,
     /// What each new order has replaced.
@@ -92,9 +93,12 @@ impl Service<Orderer> for Authority {
                 };
                 return Ok(Resource { issued: Some(Ok(held)), ..Resource::default() });
             }
+            Request::RenewalInfo { .. } if self.has_no_renewal_info => {
+                return Err(refusal(503, Some(Duration::from_secs(2))));
+            }
             Request::RenewalInfo { .. } => {
                 let window = self.window.map(|day| json!({"start": format!("{day}T00:00:00Z"), "end": format!("{day}T00:00:01Z")}));
-                json!({"suggestedWindow": window})
+                json!({"suggestedWindow": window, "explanationURL": window.as_ref().map(|_| "https://ca.test/incident")})
             }
         };
         Ok(serde_json::from_value(answer).unwrap())
@@ -218,4 +222,19 @@ fn the_window_of_the_authority_decides_when_a_certificate_is_renewed() {
     );
     play.run_for(30);
     assert_eq!((play.held(), play.service.issued), (Some("1"), 2), "one renewal, and no loop");
+}
+
+#[test]
+fn a_revocation_is_noticed_soon_after_an_outage_and_explained_if_the_renewal_fails() {
+    let authority =
+        Authority { window: Some("1970-01-01"), has_no_renewal_info: true, ..Authority::default() };
+    let mut play = Play::started(authority, (0, Outcome::Success));
+    play.run_for(5);
+    (play.service.has_no_renewal_info, play.service.fails_validations) = (false, true);
+    play.run_until("the operator gets the address", |play| {
+        let (state, mark) = (play.state(), mark_of(&Key::new(KEY)));
+        let fault = state.certificates.status(NAME.into(), &mark, state.log_time_ms()).fault;
+        fault
+            .is_some_and(|fault| fault.contains("may revoke") && fault.contains("ca.test/incident"))
+    });
 }

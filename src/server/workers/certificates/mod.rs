@@ -85,7 +85,10 @@ impl Worker for Orderer {
         let next =
             names.iter().min_by_key(|name| due_ms(name)).filter(|name| due_ms(name) <= now_ms);
         match next {
-            Some(name) => self.attempt = Some(Attempt::begin(name.clone(), &self.settings, leader)),
+            Some(name) => {
+                let warning = self.inquiries.warning(name);
+                self.attempt = Some(Attempt::begin(warning, name.clone(), &self.settings, leader));
+            }
             None => self.inquiries.send_next(names, &mark, leader),
         }
         Ok(())

@@ -87,6 +87,8 @@ pub(crate) struct Resource {
     pub(crate) token: String,
     #[serde(rename = "suggestedWindow")]
     pub(crate) window: Option<Window>,
+    #[serde(rename = "explanationURL")]
+    pub(crate) explanation: Option<String>,
     /// When to ask again.
     #[serde(skip)]
     pub(crate) pause: Duration,
@@ -121,6 +123,8 @@ type Next = Result<Option<(Request, Duration)>, Failure>;
 /// See the module.
 pub(super) struct Attempt {
     name: String,
+    /// Why the renewal is urgent. It precedes the reason for a failure.
+    warning: Option<String>,
     /// The URLs of the order and of its authorization.
     order: String,
     authorization: String,
@@ -148,6 +152,7 @@ enum Validation {
 
 impl Attempt {
     pub(super) fn begin(
+        warning: Option<String>,
         name: String,
         settings: &AcmeSettings,
         leader: &mut Leader<Orderer>,
@@ -163,6 +168,7 @@ impl Attempt {
         );
         let mut attempt = Self {
             name,
+            warning,
             order: open.map(|order| order.url.clone()).unwrap_or_default(),
             authorization: String::new(),
             next: Some((first, leader.now)),
@@ -206,7 +212,8 @@ impl Attempt {
                 return;
             }
         }
-        let reason: String = failure.reason.chars().take(REASON_CHARS_MAX).collect();
+        let mut reason = self.warning.take().map(|warning| warning + "; ").unwrap_or_default();
+        reason.extend(failure.reason.chars().take(REASON_CHARS_MAX));
         log::warn!("no new certificate for {}: {reason:?}", self.name);
         let pause_ms = failure.pause.unwrap_or_default().as_millis().min(u32::MAX.into());
         self.commit(Stage::Failed { reason, pause_ms: pause_ms as u64 }, leader);

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 
 use super::{Orderer, Request, Resource};
+use crate::backoff::Backoff;
 use crate::domain::{Kind, Message};
 use crate::network::http_client::Failure;
 use crate::server::chat_state::certificates::CertificateEntry;
@@ -15,6 +16,10 @@ use crate::server::workers::leader::Leader;
 const INTERVAL: Duration = Duration::from_hours(6);
 const INTERVAL_LEAST: Duration = Duration::from_mins(1);
 const INTERVAL_MAX: Duration = Duration::from_hours(24);
+/// The pauses after a temporary failure.
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(30), INTERVAL);
+/// The longest address of an explanation.
+const EXPLANATION_BYTES_MAX: usize = 300;
 /// The first question about a renewed certificate waits. Otherwise a wrong answer could use up the week's certificates in a minute.
 const FIRST_PAUSE: Duration = Duration::from_hours(1);
 
@@ -39,11 +44,28 @@ impl Window {
     }
 }
 
-/// By name: the salt of its certificate, and when to ask next.
+/// The questions about one certificate.
+struct Inquiry {
+    salt: String,
+    due: Instant,
+    backoff: Backoff,
+    /// The address of the page that explains the suggested window.
+    explanation: Option<String>,
+}
+
+/// By name.
 #[derive(Default)]
-pub(super) struct Inquiries(BTreeMap<String, (Option<String>, Instant)>);
+pub(super) struct Inquiries(BTreeMap<String, Inquiry>);
 
 impl Inquiries {
+    /// A warning for the operator, if the certificate authority has explained its window for `name`.
+    pub(super) fn warning(&self, name: &str) -> Option<String> {
+        let url = self.0.get(name)?.explanation.as_ref()?;
+        Some(format!(
+            "the certificate authority asks for a renewal, and may revoke the present certificate (see {url})"
+        ))
+    }
+
     /// Sends one question, if one is due for any of the `names`.
     pub(super) fn send_next(
         &mut self,
@@ -53,11 +75,13 @@ impl Inquiries {
     ) {
         for name in names {
             let Some(held) = leader.state.certificates.current(&name, key_mark) else { continue };
-            let (salt, due) = self.0.entry(name.clone()).or_insert((None, leader.now));
-            if salt.replace(held.salt.clone()).is_some_and(|former| former != held.salt) {
-                *due = leader.now + FIRST_PAUSE;
-            } else if leader.now >= *due {
-                *due = leader.now + INTERVAL;
+            let due_at =
+                |due| Inquiry { salt: held.salt.clone(), due, backoff: PAUSES, explanation: None };
+            let inquiry = self.0.entry(name.clone()).or_insert_with(|| due_at(leader.now));
+            if inquiry.salt != held.salt {
+                *inquiry = due_at(leader.now + FIRST_PAUSE);
+            } else if leader.now >= inquiry.due {
+                inquiry.due = leader.now + INTERVAL;
                 return leader.send(Request::RenewalInfo { name, held: held.clone().into() });
             }
         }
@@ -71,12 +95,28 @@ impl Inquiries {
         answer: Result<Resource, Failure>,
         leader: &mut Leader<Orderer>,
     ) {
-        let failed = |failure: &Failure| {
-            log::info!("no renewal information for {name}: {:?}", failure.reason);
+        let Some(inquiry) = self.0.get_mut(&name).filter(|inquiry| inquiry.salt == salt) else {
+            return;
         };
-        let Ok(Resource { window, pause, .. }) = answer.inspect_err(failed) else { return };
-        if let Some((_, due)) = self.0.get_mut(&name).filter(|_| !pause.is_zero()) {
-            *due = leader.now + pause.clamp(INTERVAL_LEAST, INTERVAL_MAX);
+        let Resource { window, pause, explanation, .. } = match answer {
+            Ok(resource) => resource,
+            Err(failure) => {
+                log::info!("no renewal information for {name}: {:?}", failure.reason);
+                if let Some(asked) = failure.pause {
+                    inquiry.due = leader.now + asked.clamp(inquiry.backoff.fail(), INTERVAL_MAX);
+                }
+                return;
+            }
+        };
+        inquiry.backoff.reset();
+        if !pause.is_zero() {
+            inquiry.due = leader.now + pause.clamp(INTERVAL_LEAST, INTERVAL_MAX);
+        }
+        inquiry.explanation = explanation.filter(|url| {
+            url.len() <= EXPLANATION_BYTES_MAX && url.bytes().all(|byte| byte.is_ascii_graphic())
+        });
+        if let Some(warning) = self.warning(&name) {
+            log::warn!("{name}: {warning}");
         }
         let at_ms = window.and_then(|window| window.choose_ms(&salt));
         if let Some(at_ms) =
