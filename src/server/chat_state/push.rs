@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Denial, Login, Noted, Now, People};
 use crate::domain::content::Subscription;
+use crate::domain::content::login::Passwords;
 use crate::domain::{Index, Message, TokenId};
 
 mod news;
@@ -178,6 +179,15 @@ impl Pushes {
 
     pub(crate) fn is_in_force(people: &People, subscribed: &Subscribed) -> bool {
         people.accepts_login(&subscribed.user, subscribed.checked, subscribed.token)
+    }
+
+    /// Whether the setting `passwords` allows the login of the subscription `id`.
+    pub(crate) fn is_honoured(&self, people: &People, id: Index, passwords: Passwords) -> bool {
+        self.subscribed.get(&id).is_some_and(|device| {
+            people
+                .account(&device.user)
+                .is_some_and(|account| account.is_honoured(device.token, passwords))
+        })
     }
 
     /// Whether the login of `session` has the subscription `to` already.

@@ -1,6 +1,7 @@
 use super::*;
 use crate::domain::Secret;
 use crate::domain::content::Role;
+use crate::domain::content::login::Passwords;
 use crate::server::chat_state::push::PushKey;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::test_cluster::add_account;
@@ -82,4 +83,18 @@ fn a_service_that_is_down_is_asked_ever_more_rarely() {
     play.run_for(50);
     let pauses: Vec<u64> = play.sent.windows(2).map(|pair| (pair[1] - pair[0]).as_secs()).collect();
     assert_eq!((pauses, play.engine().services.push.failing), (vec![2, 4, 8, 16], 1));
+}
+
+#[test]
+fn a_login_that_is_turned_off_gets_no_notification() {
+    for passwords in [Passwords::No, Passwords::WithCode] {
+        let mut play = with_mentions((0, Outcome::Success));
+        play.cluster.step(&"n1".into(), |node, _| {
+            let (engine, core) = node.parts::<LogEngine>().unwrap();
+            core.settings.passwords = passwords;
+            engine.services.push.tests.extend(engine.storage.pushes.subscribed.keys());
+        });
+        play.run_for(12);
+        assert!(play.sent.is_empty(), "{passwords}");
+    }
 }

@@ -106,7 +106,10 @@ impl Worker for Pusher {
             );
             match leader.unless_unreadable(next)? {
                 // What arrives in a quiet time is not pushed afterwards.
-                Some(Some(next)) if !state.people.is_quiet(&device.user, now_ms) => {
+                Some(Some(next))
+                    if is_honoured(device.id, leader)
+                        && !state.people.is_quiet(&device.user, now_ms) =>
+                {
                     self.send(device, next.index, next, leader);
                 }
                 read => self.schedule.pass(&device, read.is_some()),
@@ -126,13 +129,22 @@ impl Worker for Pusher {
     }
 }
 
+/// Whether the login of the subscription `id` is still turned on.
+fn is_honoured(id: Index, leader: &Leader<Pusher>) -> bool {
+    leader.state.pushes.is_honoured(&leader.state.people, id, leader.core.settings.passwords)
+}
+
 impl Pusher {
     /// A test is tried once, also in a quiet time, and leaves the position of its device as it is.
     fn send_tests(&mut self, leader: &mut Leader<Self>) {
-        leader.services.push.tests.retain(|id| leader.state.pushes.subscribed.contains_key(id));
-        for id in leader.services.push.tests.clone() {
-            let Some((device, position)) = self.schedule.idle(id, leader.now) else { continue };
-            leader.services.push.tests.remove(&id);
+        for id in std::mem::take(&mut leader.services.push.tests) {
+            if !is_honoured(id, leader) {
+                continue;
+            }
+            let Some((device, position)) = self.schedule.idle(id, leader.now) else {
+                leader.services.push.tests.insert(id);
+                continue;
+            };
             let test = Notification {
                 // No room has this id, so it replaces only an earlier test.
                 room_id: "!test".into(),
