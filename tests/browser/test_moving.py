@@ -250,3 +250,22 @@ class Moving(Case):
         self.assertEqual([run().returncode, asked], [0, []])
         self.assertEqual(messages(), [*first, ("b", 2, b"b"), ("e", 1, b"e"), ("post 4", None, b"g"), ("d", 3, b"d"), ("f", 7, b"f")])
         self.assertTrue(relay.asked)
+
+    def test_a_later_run_leaves_out_the_file_of_a_deleted_message(self):
+        bad = dict.fromkeys("abc", (400, {}, b""))
+        port, asked = self.mock(lambda name, *_: bad.get(name, (200, {}, name.encode())))
+        files = [{"name": name, "size": 1, "url_private": f"http://127.0.0.1:{port}/{name}"} for name in bad]
+        day = [{"ts": f"{THEN + at}.0", "user": "U1", "text": f"see {file['name']}", "files": [file]} for at, file in enumerate(files)]
+        cluster = self.imported()
+        command = [cluster, {"channels.json": [{"id": "C1", "name": "a"}], "a/1.json": day}, "--fetch-files", f"--mock-port={port}"]
+        self.assertEqual(self.take(*command).returncode, 1)
+        cluster.add_user("root", PASSWORD, "--role", "admin")
+        with Client(cluster.servers[0], "root", PASSWORD, rooms=["a"]) as root:
+            for message in history(root, "a"):
+                if message["content"] in ("see a", "📎 b"):
+                    root.ask("DELETE", room_id="a", content={"target": message["message_id"], "index": message["seq"]})
+        bad.clear()
+        asked.clear()
+        done = self.take(*command)
+        self.assertEqual([done.returncode, asked], [0, ["c"]])
+        self.assertIn("files of messages that were deleted here", done.stdout)

@@ -39,6 +39,7 @@ impl Import {
 /// The answer to [`Import::find`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct FoundPost {
+    /// `None` if the post is missing or deleted.
     pub(crate) index: Option<Index>,
 }
 

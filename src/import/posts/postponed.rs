@@ -10,6 +10,7 @@
 use super::{Sender, Uploaded, name_of};
 use crate::domain::content::import::{ImportedPost, PostKey, Runs};
 use crate::import::records::{Attachment, ImportError, Post};
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
 /// The bits that are set in the part of each placeholder. No post has so many parts of its own.
 const PLACEHOLDER: u32 = (1 << 31) | 1;
@@ -75,6 +76,29 @@ impl Sender<'_> {
         self.push(all)
     }
 
+    /// Whether the post and the placeholder of `file` still exist. If not, this reports the file. Older servers cannot be asked.
+    fn is_wanted(
+        &mut self,
+        file: &Attachment,
+        key: PostKey,
+        number: usize,
+    ) -> Result<bool, ImportError> {
+        let Some(link) = self.link.as_mut().filter(|_| self.plan.rules >= V0_7) else {
+            return Ok(true);
+        };
+        let (_, placeholder) = keys_of(file, key);
+        for key in [key, placeholder] {
+            if link.index_of(self.plan.rooms[number].source.clone(), key)?.is_none() {
+                self.plan
+                    .report
+                    .left_out
+                    .add("files of messages that were deleted here", &name_of(file));
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Tries again for the files of `post` that an earlier import has postponed.
     pub(super) fn send_postponed(
         &mut self,
@@ -85,6 +109,7 @@ impl Sender<'_> {
         for file in &post.attachments {
             if is_postponed(file, key, &self.plan.rooms[number].runs)
                 && let Some(by) = self.plan.people.get(&post.sender).and_then(|it| it.name.clone())
+                && self.is_wanted(file, key, number)?
                 && let Uploaded::As(stored) = self.upload(file, &by)?
             {
                 let (own, placeholder) = keys_of(file, key);

@@ -140,7 +140,7 @@ impl Imports {
     }
 
     /// The room and the index of the message with this `key` in the room `source`.
-    pub(crate) fn find(
+    fn find(
         &self,
         messages: &MessageStorage,
         source: &str,
@@ -149,6 +149,17 @@ impl Imports {
         let Some(room) = self.rooms.get(source) else { return Ok(None) };
         let found = messages.find_at_time(&room.name, key.0, &id_of(source, key))?;
         Ok(found.map(|index| (&*room.name, index)))
+    }
+
+    /// The index of that message, unless it was deleted.
+    pub(crate) fn find_kept(
+        &self,
+        messages: &MessageStorage,
+        source: &str,
+        key: PostKey,
+    ) -> Read<Option<Index>> {
+        let Some((room_id, index)) = self.find(messages, source, key)? else { return Ok(None) };
+        Ok(messages.message(room_id, index)?.filter(|msg| msg.kind() == Kind::Chat).map(|_| index))
     }
 
     fn import_person(

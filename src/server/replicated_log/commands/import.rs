@@ -46,8 +46,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Import { items, survey, access, after, find } = parse(msg)?;
     if let Some((source, key)) = find {
         engine.must_be_current(&conn.to_string(), msg)?;
-        let found = engine.storage.imports.find(&engine.storage.messages, &source, key);
-        let index = found.map_err(|_| engine.blocks.wait(request))?.map(|(_, index)| index);
+        let found = engine.storage.imports.find_kept(&engine.storage.messages, &source, key);
+        let index = found.map_err(|_| engine.blocks.wait(request))?;
         request.send(&core.ack(msg).with_content(&FoundPost { index }));
         return Ok(());
     }
