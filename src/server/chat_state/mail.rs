@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::accounts::ways_in::Audited;
-use super::upgrade::RulesVersion::{V0_5, V0_6};
-use super::{Account, Denial, Noted, Now, PeopleEditor};
+use super::upgrade::RulesVersion::{V0_5, V0_6, V0_7};
+use super::{Account, Denial, Noted, Now, People, PeopleEditor};
 use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, OwnAddress};
 use crate::domain::{Key, Secret, Token, TokenId};
@@ -32,6 +32,8 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 const ASKED_MAX: usize = 10;
 /// The least time between two mails for a forgotten password, unless the first one was used.
 const RESET_PAUSE_MS: u64 = HOUR_MS / 4;
+/// The actor of a request without a login, in the audit trail. No user can have this name.
+const ANONYMOUS: &str = "(anonymous)";
 
 pub(crate) const NO_LINK: Denial =
     Denial::Forbidden("this link has expired or was replaced; log in, and open your account");
@@ -42,7 +44,10 @@ const NOT_WAITING: Denial =
 const ELSEWHERE: Denial = Denial::Site("the site that is the home of an account sends its mail");
 
 /// What a mail is for, from the most urgent one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::Display,
+)]
+#[strum(serialize_all = "snake_case")]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Purpose {
     Reset,
@@ -102,6 +107,9 @@ pub(crate) struct Mailbox {
     /// The former address, and the [`Purpose::Notice`] for it. It is not in `owed`, which version 0.5 must be able to read at another site.
     #[serde(skip_serializing_if = "Option::is_none")]
     notice: Option<(Email, Letter)>,
+    /// The last confirmed address. It still names the account at a login until the new address is confirmed, but gets no links.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former: Option<Email>,
 }
 
 /// A MAIL entry.
@@ -131,6 +139,24 @@ pub(crate) enum Change {
     Begin(Letter, Option<TokenId>),
     /// From the leader, with the reason if it has given up.
     End(Letter, Option<String>),
+    /// From the leader, with the reply to a mail that stays queued.
+    Refused(Letter, String),
+}
+
+impl MailEntry {
+    /// Whether the rules of 0.7 change its effect.
+    pub(super) fn uses_rules_0_7(&self, people: &People) -> bool {
+        match self {
+            Self::Forgot { email } => {
+                people.accounts().values().any(|account| account.has_address(email))
+            }
+            Self::Of(name, Change::Set { email }) => {
+                let own = people.account(name).and_then(Account::own_address);
+                own.is_some_and(|own| own.confirmed && own.email != *email)
+            }
+            Self::Of(_, change) => matches!(change, Change::Refused(..)),
+        }
+    }
 }
 
 impl Mailbox {
@@ -175,10 +201,13 @@ impl Mailbox {
         }
     }
 
-    /// Servers of version 0.5 drop these fields when an account moves to their site, and all servers must have the same state.
+    /// Older servers drop the fields of later versions when an account moves to their site, and all servers must have the same state.
     #[cfg(feature = "sites")]
-    pub(super) fn drop_fields_of_0_6(&mut self) {
-        (self.is_proven, self.notice) = (false, None);
+    pub(super) fn drop_later_fields(&mut self, now: Now) {
+        if !now.has_rules(V0_6) {
+            (self.is_proven, self.notice) = (false, None);
+        }
+        self.former.take_if(|_| !now.has_rules(V0_7));
     }
 
     fn owe(&mut self, purpose: Purpose, ms: u64) {
@@ -193,7 +222,7 @@ impl Mailbox {
 
     fn confirm(&mut self, now_ms: u64) {
         if let Some(own) = self.own.as_mut().filter(|it| !it.confirmed) {
-            (own.confirmed, self.told_ms) = (true, now_ms);
+            (own.confirmed, self.told_ms, self.former) = (true, now_ms, None);
             self.owed.clear();
         }
     }
@@ -239,6 +268,12 @@ impl Account {
     pub(crate) fn has_address(&self, email: &Email) -> bool {
         let fits = |own: &OwnAddress| own.email.as_str().eq_ignore_ascii_case(email.as_str());
         self.own_address().is_some_and(|own| own.confirmed && fits(own))
+    }
+
+    /// Whether `email` was its confirmed address, and the new address is not confirmed yet.
+    pub(crate) fn is_leaving_address(&self, email: &Email) -> bool {
+        let former = self.mail.as_ref().and_then(|mailbox| mailbox.former.as_ref());
+        former.is_some_and(|former| former.as_str().eq_ignore_ascii_case(email.as_str()))
     }
 
     /// A thief may have set the address, so it has to be confirmed again.
@@ -303,7 +338,11 @@ impl Account {
             }
             Change::Set { email } => {
                 mailbox.count_asked(now_ms)?;
+                let confirmed =
+                    mailbox.own.clone().filter(|own| own.confirmed).map(|own| own.email);
+                let former = confirmed.or(mailbox.former.take()).filter(|_| now.has_rules(V0_7));
                 self.replace_address(Some(email), now);
+                self.mailbox().former = former;
                 self.mailbox().is_proven = is_proven;
                 self.mailbox().owe(Purpose::Confirmation, now_ms);
             }
@@ -328,6 +367,12 @@ impl Account {
             Change::Confirm(token) if mailbox.has_link(token, now_ms) => mailbox.confirm(now_ms),
             Change::Confirm(_) => return Err(NO_LINK),
             Change::Begin(letter, token) => self.begin_letter(letter, token),
+            Change::Refused(letter, reply) => {
+                let is_owed = mailbox.owed.get(&letter.purpose) == Some(&letter);
+                if let Some(own) = mailbox.own.as_mut().filter(|_| is_owed) {
+                    own.refusal = Some(reply);
+                }
+            }
             Change::End(letter, refusal) => {
                 mailbox.notice.take_if(|(_, notice)| *notice == letter);
                 let is_owed = mailbox.owed.get(&letter.purpose) == Some(&letter);
@@ -347,7 +392,9 @@ impl PeopleEditor<'_> {
     /// Applies a MAIL of `session`, or of an operator or a server.
     pub(super) fn change_mail(&mut self, asked: MailEntry, session: Option<&str>) -> Noted {
         let now_ms = self.now.ms;
-        if !self.now.has_rules(V0_5) {
+        // Version 0.6 cannot parse a `Refused`, and refuses the entry.
+        let is_of_0_7 = matches!(asked, MailEntry::Of(_, Change::Refused(..)));
+        if !self.now.has_rules(if is_of_0_7 { V0_7 } else { V0_5 }) {
             return Err(Denial::NotAllowed);
         }
         let (name, change) = match asked {
@@ -359,6 +406,10 @@ impl PeopleEditor<'_> {
                     let mailbox = self.people.account_mut(&name)?.mailbox();
                     mailbox.reset_ms = Some(now_ms);
                     mailbox.owe(Purpose::Reset, now_ms);
+                    if self.now.has_rules(V0_7) {
+                        self.trail.act_as(self.people, ANONYMOUS);
+                        self.note("asked for a link to reset the password of {user}", &name);
+                    }
                 }
                 return Ok(true);
             }

@@ -69,7 +69,8 @@ impl Overview<'_> {
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
                     || is_0_7 && site.is_quoting()
             }
-            C::Certificate(_) | C::Login(_) | C::Mail(_) | C::Delivered(_) => is_0_4 || is_0_6,
+            C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
+            C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
             C::Pin(_) | C::Mark(_) | C::Profile(_) | C::Rules(_) => is_0_4,
             C::Audit(_) | C::Enrol(_) | C::Settings(_) => is_0_4,
             C::Delete(_) | C::React(_) | C::Forget(_) | C::Erase(_) => is_keyed,

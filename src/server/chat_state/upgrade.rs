@@ -16,7 +16,8 @@
 //! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
 //!
 //! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
-//! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations).
+//! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations),
+//! and the first refused [mail](super::mail), replaced address or forgotten password.
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};
 use super::rooms::old_lists;

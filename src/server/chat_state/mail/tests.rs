@@ -91,3 +91,20 @@ fn the_former_address_is_informed_even_if_the_new_one_is_removed_at_once() {
         .collect();
     assert_eq!(owed, [(Purpose::Notice, Some(&email("old@a")))]);
 }
+
+#[test]
+fn a_replaced_address_names_its_account_until_the_new_one_is_confirmed_or_removed() {
+    for (rules, confirms) in [(V0_6, true), (V0_7, true), (V0_7, false)] {
+        let (now, old) = (Now { rules, ..at(0) }, email("old@a"));
+        let mut account = with_address(now);
+        for new in ["typo@a", "new@a"] {
+            account.change_mail(Change::Set { email: email(new) }, now).unwrap();
+            assert_eq!(account.is_leaving_address(&old), rules == V0_7);
+            assert!(!account.may_reset(&old, 0));
+        }
+        let end =
+            if confirms { Change::Confirm(begin(&mut account, "new")) } else { Change::Remove };
+        account.change_mail(end, now).unwrap();
+        assert!(!account.is_leaving_address(&old));
+    }
+}

@@ -5,6 +5,7 @@
 
 use crate::domain::Message;
 use crate::domain::content::mail::Email;
+use crate::server::chat_state::Account;
 use crate::server::core::{Handled, Request};
 use crate::server::replicated_log::LogEngine;
 
@@ -13,8 +14,8 @@ pub(crate) fn names_address(msg: &Message) -> bool {
     msg.sender_id.contains('@')
 }
 
-/// The user name of the one account that has a password and has confirmed `address`. Without such an account it is the address itself,
-/// which no account can have as its name.
+/// The user name of the one account that has a password and has confirmed `address`, or else is replacing it. Without such an account
+/// it is the address itself, which no account can have as its name.
 pub(crate) fn user_of(
     engine: &mut LogEngine,
     request: Request,
@@ -23,12 +24,14 @@ pub(crate) fn user_of(
     if !engine.logins.by_conn.contains_key(&request.conn) {
         engine.must_be_current(&request.conn.to_string(), request.msg)?;
     }
-    let accounts = engine.storage.people.accounts().iter();
-    let owners: Vec<_> = accounts
-        .filter(|(_, account)| account.password().is_some() && account.has_address(address))
-        .collect();
-    Ok(match owners[..] {
-        [(name, _)] => name.clone(),
+    let find = |fits: fn(&Account, &Email) -> bool| -> Vec<_> {
+        let accounts = engine.storage.people.accounts().iter();
+        accounts
+            .filter(|(_, account)| account.password().is_some() && fits(account, address))
+            .collect()
+    };
+    Ok(match (&find(Account::has_address)[..], &find(Account::is_leaving_address)[..]) {
+        ([(name, _)], _) | ([], [(name, _)]) => (*name).clone(),
         _ => address.as_str().into(),
     })
 }

@@ -5,13 +5,12 @@ use super::logins::Linked;
 use crate::domain::provider::Subject;
 use crate::domain::{Index, Token};
 use crate::server::chat_state::Now;
-use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 
 impl Account {
     /// Takes the logins that it had at its `former` home, by the entry that is being applied.
     pub(crate) fn take_logins(&mut self, mut former: Self, now: Now) {
-        if let Some(mailbox) = former.mail.as_mut().filter(|_| !now.has_rules(V0_6)) {
-            mailbox.drop_fields_of_0_6();
+        if let Some(mailbox) = &mut former.mail {
+            mailbox.drop_later_fields(now);
         }
         let Self { since, role, is_restricted, is_disabled, card, display_name, .. } = self.clone();
         let keys = former.keys.without_indexes();
