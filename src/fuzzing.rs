@@ -205,8 +205,6 @@ pub fn values(data: &[u8]) {
     if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
         assert!(keys.to_lines().lines().count() <= 3);
     }
-    #[cfg(feature = "mail")]
-    crate::server::workers::mail::refusal::is_about_mail(&text);
     if let Ok(email) = crate::domain::content::mail::Email::parse(&text) {
         assert_eq!(crate::domain::content::mail::Email::parse(email.as_str()), Ok(email));
     }

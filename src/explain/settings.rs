@@ -47,7 +47,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
 }
 
 fn of_mail(node: &NodeId, status: &MailStatus) -> Vec<NamedFinding> {
-    let MailStatus { server, waiting, fault, refused, refusals } = status;
+    let MailStatus { server, waiting, fault, delayed, refused, refusals } = status;
     let failing = fault.iter().map(|fault| {
         Condition::MailFailing.trouble(
             format!("{node} cannot hand mail to {server}: {fault}. Mails that wait: {waiting}."),
@@ -61,7 +61,13 @@ fn of_mail(node: &NodeId, status: &MailStatus) -> Vec<NamedFinding> {
             "People correct their addresses in the page. To invite somebody again: roundtable user passwd NAME --mail ADDRESS",
         )
     });
-    failing.chain(given_up).collect()
+    let delayed = (!delayed.is_empty()).then(|| {
+        Condition::MailRefused.note(
+            format!("Delayed mails, of {waiting} in the queue: {}.", delayed.join("; ")),
+            "The chat tries again. If a reply names the sender or the login, correct those settings. To correct an invitation: roundtable user passwd NAME --mail ADDRESS",
+        )
+    });
+    failing.chain(delayed).chain(given_up).collect()
 }
 
 fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<NamedFinding> {

@@ -63,13 +63,20 @@ class Mail(MailCase):
 
     def test_a_4xx_is_repeated_and_a_5xx_is_reported(self):
         self.start()
-        self.post.fates = {"alice@example.org": ["550 no such mailbox"], "bob@example.org": ["451 try later"] * 2}
+        self.post.fates = {"alice@example.org": ["550 no such mailbox"] * 9, "bob@example.org": ["451 try later"] * 2}
         for name in ("alice", "bob"):
             self.does(name, "MAIL", kind="set", email=f"{name}@example.org")
         self.assertEqual(self.post.wait("bob", "", 3)["Message-ID"], self.post.wait("bob", "")["Message-ID"])
         self.explains("alice: permanent error (550): no such mailbox")
         self.assertIn("550", self.does("alice", "MAIL", kind="show")["content"]["own"]["refusal"])
         self.assertEqual(len(self.post.to("alice")), 1)
+        until("the server counts as working", lambda: "cannot hand mail" not in self.explain())
+
+    def test_a_connection_carries_at_most_ten_mails(self):
+        self.start()
+        for number in range(11):
+            self.chat.operate("user", "add", f"person{number}", "--mail", f"person{number}@example.org")
+        self.assertNotEqual(self.post.wait("person0", "invited").peer, self.post.wait("person10", "invited").peer)
 
     def test_a_refused_sender_pauses_all_mails_which_then_share_a_connection(self):
         self.start()
@@ -123,6 +130,7 @@ class Mail(MailCase):
         self.assertEqual([join(server, "bob", secret, new_password="another phrase", code=it) for it in (None, app.recovery[1])], ["CODE_NEEDED", "in"])
         self.assertEqual(join(server, "bob", "another phrase"), "CODE_NEEDED")
         self.assertEqual(len(self.post.mails), 3)
+        self.assertEqual(re.findall(r"(\S+) +asked for a link to reset the password of (\w+)", self.chat.operate("audit").stdout), [("(anonymous)", "bob")])
 
     def test_a_confirmed_address_logs_in_and_is_informed_when_it_is_replaced(self):
         self.start()
@@ -135,6 +143,8 @@ class Mail(MailCase):
         self.assertEqual(refusals, [{**refusals[0], "code": "WRONG_PASSWORD"}] * 3)
         self.does("bob", "MAIL", kind="set", email="robert@example.org")
         self.assertNotIn("robert", self.post.wait("bob", "was changed").text)
+        self.assertEqual([join(server, f"{name}@example.org") for name in ("bob", "robert")], ["in", "WRONG_PASSWORD"])
+        self.stranger(kind="confirm", name="bob", secret=secret_in(self.post.wait("robert", "Confirm")))
         self.assertEqual(join(server, "bob@example.org"), "WRONG_PASSWORD")
 
     def test_a_collected_mail_waits_for_the_quiet_hours_and_has_only_what_may_be_read(self):

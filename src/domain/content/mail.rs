@@ -136,7 +136,7 @@ pub(crate) struct MailAnswer {
     /// Whether the own address is confirmed, but loses that with the next new password or linked sign-on.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unproven: bool,
-    /// For an admin: why the invitation was given up.
+    /// For an admin: why the invitation was refused or given up.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refusal: Option<String>,
 }
@@ -147,7 +147,7 @@ pub(crate) struct OwnAddress {
     pub(crate) email: Email,
     pub(crate) confirmed: bool,
     pub(crate) collects: bool,
-    /// Why the last mail to it was given up.
+    /// Why the last mail to it was refused or given up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) refusal: Option<String>,
 }
@@ -160,6 +160,9 @@ pub(crate) struct MailStatus {
     pub(crate) waiting: usize,
     /// Why they wait.
     pub(crate) fault: Option<String>,
+    /// Some of the mails that a failure delays, each with the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) delayed: Vec<String>,
     /// The number of accounts whose last mail was given up, and some of them with the reason.
     pub(crate) refused: usize,
     pub(crate) refusals: Vec<(String, String)>,

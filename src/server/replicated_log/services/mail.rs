@@ -41,6 +41,8 @@ pub(crate) const HANDLER: Handler = Handler { request, append, answer, ..PLAIN }
 pub(crate) struct MailNotes {
     /// From the thread `mail`: why mails wait.
     pub(crate) fault: Option<String>,
+    /// From the same thread: [`MailStatus::delayed`].
+    pub(crate) delayed: Vec<String>,
     /// The recent requests for a forgotten password. Each is an entry that a stranger has caused.
     forgot: VecDeque<(Instant, Option<IpAddr>)>,
 }
@@ -215,8 +217,9 @@ pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
     engine.log.leader().filter(|it| *it == core.server_id)?;
     let server = engine.services.settings.mail(core).ok()??.server.to_string();
     let accounts = engine.storage.people.accounts().iter().filter(|it| !it.1.is_disabled);
+    let settled = accounts.clone().filter(|(_, account)| !has_queued_mail(Some(account)));
     let refusals =
-        accounts.clone().filter_map(|(name, it)| Some((name, it.own_address()?.refusal.as_ref()?)));
+        settled.filter_map(|(name, it)| Some((name, it.own_address()?.refusal.as_ref()?)));
     Some(MailStatus {
         server,
         waiting: accounts
@@ -224,6 +227,7 @@ pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
             .map(|mailbox| mailbox.count_letters())
             .sum(),
         fault: engine.services.mail.fault.clone(),
+        delayed: engine.services.mail.delayed.clone(),
         refused: refusals.clone().count(),
         refusals: refusals.take(REFUSALS_TOLD).map(|it| (it.0.clone(), it.1.clone())).collect(),
     })

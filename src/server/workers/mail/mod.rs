@@ -1,25 +1,24 @@
 //! Sends the mails that are [queued](crate::server::chat_state::mail) in the replicated state, one after the other.
 //!
 //! Promise: a mail is handed over at least once. A new leader repeats the mail that was under way, with the same `Message-ID`.
-//! At most four attempts begin in a second. A [refusal] that is not about one mail pauses all mails.
+//! At most four attempts begin in a second. A mail that was never tried precedes the repeats, which follow the [schedule].
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::leader::{Job, Leader, TICK, Worker};
-use crate::backoff::Backoff;
 use crate::domain::content::mail::{Mail, MailSettings};
 use crate::domain::{Kind, Message, Secret};
-use crate::server::chat_state::Overview;
 use crate::server::chat_state::mail::{Change, Letter, MailEntry, Purpose};
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::{ServerNode, Step};
-use refusal::{SmtpFailure, SmtpStep, Verdict};
+use schedule::{Schedule, Setback, SmtpFailure, SmtpStep};
 pub(super) use smtp::Smtp;
 
-pub(crate) mod refusal;
+pub(crate) mod schedule;
 mod smtp;
 
 /// For how many accounts the worker looks for unread messages in each tick.
@@ -31,12 +30,8 @@ const ATTEMPT_MAX: Duration = Duration::from_mins(15);
 const PACE: Duration = Duration::from_millis(250);
 /// The connection is closed after this time without an attempt.
 const IDLE: Duration = Duration::from_secs(10);
-/// A mail that was queued during a pause of all mails waits at most this long after the refusal. Otherwise one address that the server
-/// refuses in unknown words would delay each forgotten password by minutes.
-const NEW_MAIL_PAUSE: Duration = Duration::from_secs(15);
-const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(5));
-/// The key of the mail server among the pauses.
-const SERVER: &str = "";
+/// The most mails that a status lists.
+const LISTED_MAX: usize = 20;
 
 pub(crate) enum Request {
     Send(Box<Attempt>),
@@ -51,22 +46,10 @@ pub(crate) struct Attempt {
     pub(crate) mail: Mail,
 }
 
-/// The wait after a failure.
-struct Pause {
-    /// Another letter, such as one to a corrected address, need not wait.
-    letter: Letter,
-    backoff: Backoff,
-    /// When it began, also as log time, and when it ends.
-    began: (Instant, u64),
-    until: Instant,
-    reason: String,
-}
-
 /// See the module.
 pub(crate) struct Mailer {
     settings: MailSettings,
-    /// By [queue](queue_of).
-    pauses: BTreeMap<String, Pause>,
+    schedule: Schedule,
     /// When the attempt that is under way began.
     sending: Option<Instant>,
     /// When the last attempt began. `None` once the connection is closed.
@@ -83,6 +66,23 @@ fn queue_of(user: &str, letter: &Letter) -> String {
         Purpose::Notice => format!("the former address of {user}"),
         _ => user.into(),
     }
+}
+
+/// The first letter of each [queue](queue_of), with its user.
+type Queued<'a> = BTreeMap<String, (&'a String, &'a Letter)>;
+
+fn queued(state: &ReplicatedStorage) -> Queued<'_> {
+    let accounts = state.people.accounts().iter().filter(|(_, account)| !account.is_disabled);
+    let letters = accounts.flat_map(|(user, account)| {
+        let letters = account.mail.iter().flat_map(|mailbox| mailbox.next_letters());
+        letters.map(move |letter| (queue_of(user, letter), (user, letter)))
+    });
+    letters.filter(|(_, (user, _))| !state.sites.is_elsewhere(user)).collect()
+}
+
+fn give_up(user: &str, letter: Letter, reason: String, leader: &mut Leader<Mailer>) {
+    log::warn!("a mail to {user} is given up: {reason}");
+    commit(user, Change::End(letter, Some(reason)), leader);
 }
 
 fn commit(user: &str, change: Change, leader: &mut Leader<Mailer>) {
@@ -106,9 +106,9 @@ impl Worker for Mailer {
     }
 
     fn new(settings: MailSettings) -> Self {
-        let (pauses, sending, last_attempt, unchecked, last_checked, checked_at) =
+        let (schedule, sending, last_attempt, unchecked, last_checked, checked_at) =
             Default::default();
-        Self { settings, pauses, sending, last_attempt, unchecked, last_checked, checked_at }
+        Self { settings, schedule, sending, last_attempt, unchecked, last_checked, checked_at }
     }
 
     fn advance(&mut self, leader: &mut Leader<Self>) -> Read<()> {
@@ -117,7 +117,10 @@ impl Worker for Mailer {
         }
         let taken = self.sending.map(|began| leader.now - began).filter(|time| *time < ATTEMPT_MAX);
         let is_free = taken.is_none() && self.last_attempt.is_none_or(|at| leader.now >= at + PACE);
-        let next = self.next_letter(leader).filter(|_| is_free);
+        let queued = queued(leader.state);
+        self.schedule.follow(&queued);
+        leader.services.mail.delayed = self.list_delayed(&queued);
+        let next = self.next_letter(queued, leader).filter(|_| is_free);
         if self
             .last_attempt
             .take_if(|at| is_free && next.is_none() && leader.now >= *at + IDLE)
@@ -127,8 +130,7 @@ impl Worker for Mailer {
         }
         let slow = taken.filter(|time| *time > SLOW);
         let slow = slow.map(|time| format!("one mail has taken {} s so far", time.as_secs()));
-        leader.services.mail.fault =
-            slow.or_else(|| Some(self.pauses.values().next()?.reason.clone()));
+        leader.services.mail.fault = slow.or_else(|| self.schedule.fault());
         next.map_or(Ok(()), |(user, letter)| self.attempt(user, letter.clone(), leader))
     }
 
@@ -145,12 +147,17 @@ impl Worker for Mailer {
             code: None,
             reason: "the attempt has had no result".into(),
         };
-        let refusal = answer.map_or_else(|| Some(unanswered()), Result::err);
-        let failure = refusal.map(|refusal| (refusal.verdict(), refusal.reason));
-        if !matches!(failure, Some((Verdict::PauseAll, _))) {
-            self.pauses.remove(SERVER);
+        let Attempt { user, letter, .. } = *attempt;
+        match answer.map_or_else(|| Some(unanswered()), Result::err) {
+            None => {
+                self.schedule.accept(&queue_of(&user, &letter), leader.now);
+                commit(&user, Change::End(letter, None), leader);
+            }
+            Some(SmtpFailure { step: SmtpStep::Compose, reason, .. }) => {
+                give_up(&user, letter, reason, leader)
+            }
+            Some(failure) => self.fail(&user, letter, failure, leader),
         }
-        self.end(&attempt.user, attempt.letter, failure, leader);
     }
 }
 
@@ -182,31 +189,35 @@ impl Mailer {
         Ok(true)
     }
 
-    /// The most urgent mail that may be tried now. Forgets the pauses of mails that have left the queue.
-    fn next_letter<'a>(&mut self, leader: &Leader<'a, Self>) -> Option<(&'a String, &'a Letter)> {
-        let (state, pauses) = (leader.state, &mut self.pauses);
-        let accounts = state.people.accounts().iter().filter(|(_, account)| !account.is_disabled);
-        let letters = accounts.flat_map(|(user, account)| {
-            let letters = account.mail.iter().flat_map(|mailbox| mailbox.next_letters());
-            letters.map(move |letter| (queue_of(user, letter), (user, letter)))
+    /// The most urgent mails that a failure delays, each with the reason.
+    fn list_delayed(&self, queued: &Queued) -> Vec<String> {
+        let untried = self.schedule.fault().map(|_| "not tried yet");
+        let delayed = queued.iter().filter_map(|(queue, (_, letter))| {
+            let reason = self.schedule.delayed(queue).map(|mail| mail.failure.reason.as_str());
+            Some((letter.purpose, queue, reason.or(untried)?))
         });
-        let queued: BTreeMap<_, _> =
-            letters.filter(|(_, (user, _))| !state.sites.is_elsewhere(user)).collect();
-        pauses.retain(|queue, pause| {
-            queue == SERVER && !queued.is_empty()
-                || queued.get(queue).is_some_and(|(_, letter)| **letter == pause.letter)
-        });
-        let holds = |queue: &str| pauses.get(queue).filter(|pause| leader.now < pause.until);
+        let mut delayed: Vec<_> = delayed.collect();
+        delayed.sort_unstable();
+        let listed = delayed.iter().take(LISTED_MAX);
+        listed
+            .map(|(purpose, queue, reason)| format!("{purpose} mail to {queue}: {reason}"))
+            .collect()
+    }
+
+    /// The most urgent mail that may be tried now, or whose time is over.
+    fn next_letter<'a>(
+        &self,
+        queued: Queued<'a>,
+        leader: &Leader<Self>,
+    ) -> Option<(&'a String, &'a Letter)> {
         let ready = queued.into_iter().filter(|(queue, (user, letter))| {
-            let is_new = |Pause { began: (at, ms), .. }: &Pause| {
-                letter.ms > *ms && leader.now >= *at + NEW_MAIL_PAUSE
-            };
-            let is_quiet =
-                letter.purpose == Purpose::Unread && state.people.is_quiet(user, leader.now_ms);
-            holds(SERVER).is_none_or(is_new) && holds(queue).is_none() && !is_quiet
+            let is_quiet = letter.purpose == Purpose::Unread
+                && leader.state.people.is_quiet(user, leader.now_ms);
+            self.schedule.is_due(queue, letter, leader.now) && !is_quiet
+                || leader.now_ms >= letter.until_ms()
         });
         let next = ready.min_by_key(|(queue, (_, letter))| {
-            (pauses.get(queue).map(|pause| pause.began), letter.purpose, letter.ms)
+            (self.schedule.delayed(queue).map(|mail| mail.failed_at), letter.purpose, letter.ms)
         });
         next.map(|(_, next)| next)
     }
@@ -216,56 +227,55 @@ impl Mailer {
         let (state, key) = (leader.state, leader.core.config.key.as_ref());
         let mailbox = state.account(user).and_then(|account| account.mail.as_ref());
         let mail = Overview(state).mail_for((user, &letter), &self.settings.chat_url, key);
-        let failure = match leader.unless_unreadable(mail)? {
+        match leader.unless_unreadable(mail)? {
             _ if leader.now_ms >= letter.until_ms() => {
-                Some((Verdict::GiveUp, "it has waited for too long".into()))
+                let last = self.schedule.delayed(&queue_of(user, &letter));
+                let last =
+                    last.map(|mail| format!(", after {}", mail.failure.reason)).unwrap_or_default();
+                give_up(user, letter, format!("it has waited for too long{last}"), leader);
             }
             _ if !mailbox.is_some_and(|mailbox| mailbox.has_begun(&letter, key, leader.now_ms)) => {
                 begin(user, letter.purpose, letter.ms, leader);
-                return Ok(());
             }
             Some(Some(mail)) => {
                 (self.sending, self.last_attempt) = (Some(leader.now), Some(leader.now));
                 leader.send(Request::Send(
                     Attempt { user: user.into(), letter, began: leader.now, mail }.into(),
                 ));
-                return Ok(());
             }
-            Some(None) => None,
-            None => Some((Verdict::PauseMail, "a block of the history cannot be read".into())),
-        };
-        self.end(user, letter, failure, leader);
+            Some(None) => commit(user, Change::End(letter, None), leader),
+            None => {
+                let reason = "a block of the history cannot be read".into();
+                self.fail(
+                    user,
+                    letter,
+                    SmtpFailure { step: SmtpStep::Compose, code: None, reason },
+                    leader,
+                );
+            }
+        }
         Ok(())
     }
 
-    /// Removes `letter` from the queue, or begins a pause.
-    fn end(
+    /// Delays `letter`, or gives it up. A new refusal enters the log, so that each server can show it.
+    fn fail(
         &mut self,
         user: &str,
         letter: Letter,
-        failure: Option<(Verdict, String)>,
+        failure: SmtpFailure,
         leader: &mut Leader<Self>,
     ) {
-        let Some((verdict, reason)) = failure else {
-            return commit(user, Change::End(letter, None), leader);
-        };
-        if verdict == Verdict::GiveUp {
-            log::warn!("a mail to {user} is given up: {reason}");
-            return commit(user, Change::End(letter, Some(reason)), leader);
-        }
-        let queue = queue_of(user, &letter);
-        if !self.pauses.contains_key(if verdict == Verdict::PauseAll { SERVER } else { &queue }) {
+        let (queue, setback, reason) =
+            (queue_of(user, &letter), failure.setback(), failure.reason.clone());
+        let is_new =
+            self.schedule.delayed(&queue).is_none_or(|mail| mail.failure.setback() != setback);
+        if self.schedule.fail((queue, letter.clone()), failure, (leader.now, leader.now_ms)) {
+            give_up(user, letter, reason, leader);
+        } else if is_new {
             log::warn!("a mail to {user} waits for {}: {reason}", self.settings.server);
-        }
-        // The mail gets a pause of its own in any case, so that the next attempt is for another one.
-        let own = (queue.clone(), format!("the mail to {queue}: {reason}"));
-        for (key, reason) in
-            [own].into_iter().chain((verdict == Verdict::PauseAll).then(|| (SERVER.into(), reason)))
-        {
-            let mut backoff = self.pauses.get(&key).map_or(PAUSES, |pause| pause.backoff);
-            let (began, until) = ((leader.now, leader.now_ms), leader.now + backoff.fail());
-            self.pauses
-                .insert(key, Pause { letter: letter.clone(), backoff, began, until, reason });
+            if setback != Setback::Outage {
+                commit(user, Change::Refused(letter, reason), leader);
+            }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Hands mails to the operator's SMTP server, on one connection for as long as that works. It blocks.
+//! Hands mails to the operator's SMTP server, several on one connection. It blocks.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -11,7 +11,7 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{Error, commands};
 use parking_lot::Mutex;
 
-use super::refusal::{SmtpFailure, SmtpStep, Verdict};
+use super::schedule::{Setback, SmtpFailure, SmtpStep};
 use super::{Mailer, Request};
 use crate::domain::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
 use crate::server::workers::carrier::Client;
@@ -20,14 +20,16 @@ use crate::server::workers::carrier::Client;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The same after the text of a mail (RFC 5321, 4.5.3.2.6). An earlier repeat could deliver the mail twice.
 const TEXT_TIMEOUT: Duration = Duration::from_mins(10);
+/// The most attempts on one connection. Exim holds further mails until its next queue run, and Postfix slows down after ten errors.
+const ATTEMPTS_MAX: usize = 10;
 /// The most characters of a reason.
 const REASON_CHARS_MAX: usize = 200;
 
 /// See the module.
 pub(crate) struct Smtp {
     settings: MailSettings,
-    /// The connection between two mails. A request takes it out.
-    idle: Mutex<Option<SmtpConnection>>,
+    /// The connection between two mails, and the number of its attempts. A request takes it out.
+    idle: Mutex<(Option<SmtpConnection>, usize)>,
 }
 
 fn refusal(step: SmtpStep, code: Option<u16>, error: &dyn std::error::Error) -> SmtpFailure {
@@ -51,16 +53,19 @@ impl Client<Mailer> for Smtp {
     }
 
     fn send(&self, request: &Request) -> Result<(), SmtpFailure> {
-        let mut kept = self.idle.lock().take();
+        let (mut kept, earlier) = std::mem::take(&mut *self.idle.lock());
         let Request::Send(attempt) = request else {
             kept.into_iter().for_each(close);
             return Ok(());
         };
         let sent = self.hand_over(&mut kept, &attempt.mail);
         // The next attempt logs in anew, because the operator may have changed the server meanwhile.
-        let pauses = sent.as_ref().is_err_and(|refusal| refusal.verdict() == Verdict::PauseAll);
-        kept.take_if(|_| pauses).into_iter().for_each(close);
-        *self.idle.lock() = kept;
+        let is_broken = sent.as_ref().is_err_and(|failure| failure.setback() == Setback::Outage);
+        if is_broken || earlier + 1 == ATTEMPTS_MAX {
+            kept.into_iter().for_each(close);
+        } else {
+            *self.idle.lock() = (kept, earlier + 1);
+        }
         sent
     }
 }

@@ -76,11 +76,11 @@ export async function mailPart(ask) {
     about.textContent = `You get ${collects ? "a" : "no"} mail about unread mentions and private messages.`;
     state.textContent = [
       !offered && "This chat sends no mail now.",
+      now?.refusal && `The last mail was not delivered${isQueued ? " yet" : ""}: ${now.refusal}`,
       isQueued && "A mail to you is waiting for the mail server.",
-      now?.refusal && `The last mail was not delivered: ${now.refusal}`,
       now && !now.confirmed && "Confirm it with the link in the mail. To get a new link, save it again.",
     ].find(Boolean) || "With it you can choose a new password. Others do not see it.";
-    state.classList.toggle("error", Boolean(offered && !isQueued && now?.refusal));
+    state.classList.toggle("error", Boolean(offered && now?.refusal));
   });
   state.role = "status";
   show({ own, queued });
@@ -119,8 +119,8 @@ export function deliveryLine(ask, name, onRefusal = () => {}) {
   const askAgain = () => ask("MAIL", { kind: "delivery", name });
   const show = watcher(line, askAgain, ({ queued, refusal }) => {
     line.hidden = !(queued || refusal);
-    line.textContent = queued ? "The invitation is waiting for the mail server." : `The invitation was not delivered: ${refusal}`;
-    if (line.classList.toggle("error", Boolean(refusal && !queued))) onRefusal();
+    line.textContent = refusal ? `The invitation was not delivered${queued ? " yet" : ""}: ${refusal}` : "The invitation is waiting for the mail server.";
+    if (line.classList.toggle("error", Boolean(refusal))) onRefusal();
   });
   // A server of version 0.5 does not know the question.
   return { line, refresh: () => askAgain().then(show, () => {}) };
