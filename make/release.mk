@@ -36,6 +36,7 @@ upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(W
 	@$(MAKE) --no-print-directory upgrade-from-$(THIRD_RELEASE) upgrade-from-$(FOURTH_RELEASE) upgrade-from-$(FIFTH_RELEASE)
 	@$(MAKE) --no-print-directory upgrade-from-$(SIXTH_RELEASE)
 	PREVIOUS='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(OPERATION) -k previous_release
+	LAST_RELEASE='$(CURDIR)/target/releases/$(SIXTH_RELEASE)/roundtable' $(OPERATION) -k last_release
 	OLD_SITES='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(SITES_TEST) -k released_sites
 	@$(MAKE) --no-print-directory release-suites-test
 

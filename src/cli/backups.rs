@@ -106,8 +106,9 @@ pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
 fn list(backups: &Backups) -> Result<(), StartError> {
     let chats = chats_in(backups)?;
     let failed = |error| StartError::Other(format!("cannot read {}: {error}", backups.store));
-    let mut rows =
-        vec![["CHAT", "GENERATION", "LOCAL TIME", "SIZE", "FILES", "STATE"].map(String::from)];
+    let mut rows = vec![
+        ["CHAT", "GENERATION", "LOCAL TIME", "VERSION", "SIZE", "FILES", "STATE"].map(String::from),
+    ];
     let mut damaged = 0;
     for (id, listed) in &chats.generations {
         for (generation, it) in backups.survey(listed).map_err(failed)? {
@@ -129,6 +130,7 @@ fn list(backups: &Backups) -> Result<(), StartError> {
                 id.to_string(),
                 name,
                 time,
+                it.version.unwrap_or_else(|| "-".into()),
                 size_text(it.bytes),
                 it.files.to_string(),
                 state.join("; "),

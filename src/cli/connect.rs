@@ -3,28 +3,77 @@
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use crossbeam_channel::unbounded;
 
 use super::args::{ClientOptions, ConnectArgs};
 use super::output::say;
 use super::window::NOTICES;
-use super::{complain, password};
+use super::{complain, password, warn};
 use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
 pub(super) use crate::client::servers::Servers;
-use crate::client::{ChatClient, ClientSettings, Operator, Password};
+use crate::client::{ChatClient, ClientSettings, Operator, Password, fetch_status_of_room};
 use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
+use crate::domain::content::{ClusterStatus, Release};
 use crate::error::StartError;
 use crate::input::name::{is_converted, readable, spelling};
 use crate::network::UDPHandler;
+use crate::threads::Threads;
 
 /// Why a client does not send its password to a server that it found by discovery.
 const NAMED_ONLY: &str = "a password is sent only to a server that you name";
 
+/// A name that no room can have, so the status of this room is short.
+pub(super) const NO_ROOM: &str = "\n";
+/// How long a command waits to learn the servers' version.
+const VERSION_WAIT: Duration = Duration::from_secs(2);
+
+/// Warns if all live servers run a later release than this command.
+pub(super) fn warn_if_older(status: &ClusterStatus) {
+    let own = env!("CARGO_PKG_VERSION");
+    if let Some(servers) = &status.operation.oldest_version
+        && Release::of(servers) > Release::of(own)
+    {
+        warn(&format!(
+            "this command has version {own}, and the servers run {servers}; upgrade roundtable on this computer"
+        ));
+    }
+}
+
 impl Servers {
-    /// The servers from `--connect`, or else the first ones found by discovery. With a key, they must prove that they have it, too.
+    /// [`locate`](Self::locate) for an operator's command. The first call also compares the versions.
     pub(super) fn find(args: &ConnectArgs) -> Result<Self, StartError> {
+        static IS_COMPARED: AtomicBool = AtomicBool::new(false);
+        let servers = Self::locate(args)?;
+        if !IS_COMPARED.swap(true, Ordering::Relaxed) {
+            servers.fastest_status().inspect(warn_if_older);
+        }
+        Ok(servers)
+    }
+
+    /// Asks all servers at once, so that a dead one does not delay the command.
+    fn fastest_status(&self) -> Option<ClusterStatus> {
+        let (threads, (sender, statuses)) = (Threads::new("version"), unbounded());
+        for address in &self.addresses {
+            let (address, tls, sender) = (address.clone(), self.tls.clone(), sender.clone());
+            // Without a thread, only the warning is missing.
+            let _ = threads.spawn("asks", move || {
+                if let Ok(status) = fetch_status_of_room(&address, NO_ROOM, tls.as_ref()) {
+                    let _ = sender.send(status);
+                }
+            });
+        }
+        drop(sender);
+        statuses.recv_timeout(VERSION_WAIT).ok()
+    }
+
+    /// The servers from `--connect`, or else the first ones found by discovery. With a key, they must prove that they have it, too.
+    pub(super) fn locate(args: &ConnectArgs) -> Result<Self, StartError> {
         let (mut addresses, tls) = (args.addresses()?, args.tls()?);
         if !addresses.is_empty() {
             return Ok(Self { addresses, tls });
@@ -123,7 +172,7 @@ fn connected(
     new_password: Option<Password>,
     is_terminal: bool,
 ) -> Result<ChatClient, StartError> {
-    let servers = Servers::find(&args.connect)?;
+    let servers = Servers::locate(&args.connect)?;
     if password.is_some() && !may_log_in(&args.connect)? {
         let found = servers.addresses.join(",");
         let problem = format!("{NAMED_ONLY}: if you trust {found}, add --connect {found}");

@@ -4,29 +4,28 @@ use std::fmt::Write as _;
 
 use super::Outcome;
 use super::args::{Check, Format, StatusArgs};
-use super::connect::Servers;
+use super::connect::{NO_ROOM, Servers, warn_if_older};
 use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
 use crate::client::{QueryError, fetch_status, fetch_status_of_room};
 pub use crate::compat::status::table;
+use crate::domain::content::operation::Operation;
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::content::{
-    ClusterStatus, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, RoomStatus,
-    Statistics,
+    ClusterStatus, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, Release,
+    RoomStatus, Statistics,
 };
 use crate::domain::{ErrorReply, NodeId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::visible::visible;
 
-/// A name that no room can have.
-const NO_ROOM: &str = "\n";
 /// The most pages of rooms that are fetched. If there are more, the status says where they begin.
 const PAGES_MAX: usize = 1000;
 
 /// Prints the first answer of the servers, or the result of a check.
 pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
-    let servers = Servers::find(&args.connect)?;
+    let servers = Servers::locate(&args.connect)?;
     if let Some(wanted) = args.check {
         // No room has this name, so the answer is short. A health check runs every few seconds and needs no list of rooms.
         let check = |address: &str, tls: Option<&ClientTls>| {
@@ -36,6 +35,7 @@ pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
         return Ok(Outcome::Done);
     }
     let status = servers.ask(|address, tls| with_all_rooms(address, &args.after, tls))?;
+    warn_if_older(&status);
     match args.format {
         Format::Text => show!("{}", status_table(&status)),
         Format::Json => show!("{}", json_line(&status)),
@@ -93,6 +93,7 @@ pub(crate) fn status_table(status: &ClusterStatus) -> String {
         ("term", Some(status.term.to_string())),
         ("design", Some(status.design.clone())),
         ("cluster", Some(status.cluster.to_string())),
+        ("version", version(&status.operation)),
         ("ring", Some(ring(&status.ring))),
         ("applied", storage.map(|storage| storage.applied.to_string())),
         ("head", storage.and_then(|storage| storage.head).map(String::from)),
@@ -122,6 +123,18 @@ pub(crate) fn status_table(status: &ClusterStatus) -> String {
     let sites =
         status.operation.sites.as_ref().map(|it| sites_table(it) + "\n").unwrap_or_default();
     format!("{text}\n{}\n{sites}{rooms}", servers_table(status))
+}
+
+/// The server's version, and whether an earlier one can still open its data.
+fn version(operation: &Operation) -> Option<String> {
+    let own = operation.version.as_ref()?;
+    Some(match &operation.data_version {
+        None => own.clone(),
+        Some(data) if Release::of(data) < Release::of(own) => {
+            format!("{own}; the servers can still go back to {data}")
+        }
+        Some(_) => format!("{own}; the servers cannot go back to an earlier version"),
+    })
 }
 
 /// This site, and its links to the others.

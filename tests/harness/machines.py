@@ -16,8 +16,8 @@ from tests.harness.servers import ENV, PROGRAM, free_port, listens, until
 SECRET = "secret-of-the-test-store"
 
 
-def run(*words, code=0):
-    done = subprocess.run([PROGRAM, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENV, check=False, timeout=600)
+def run(*words, code=0, program=PROGRAM):
+    done = subprocess.run([program, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENV, check=False, timeout=600)
     assert code in (None, done.returncode), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     return done
 
@@ -32,11 +32,11 @@ class Machine:
         self.port, self.folder = free_port(self.ip), folder / self.name
         self.address, self.key, self.data = f"{self.ip}:{self.port}", self.folder / "cluster.key", self.folder / "data"
 
-    def set_up(self, *words, code=0):
-        return run(*words, "--dir", self.folder, "--id", self.name, "--advertise", self.address, code=code)
+    def set_up(self, *words, code=0, program=PROGRAM):
+        return run(*words, "--dir", self.folder, "--id", self.name, "--advertise", self.address, code=code, program=program)
 
-    def operate(self, *words, code=0):
-        return run(*words, "--connect", self.address, "--key-file", self.key, code=code)
+    def operate(self, *words, code=0, program=PROGRAM):
+        return run(*words, "--connect", self.address, "--key-file", self.key, code=code, program=program)
 
     def begin(self, *words):
         """Starts an operator's command, and does not wait for it."""

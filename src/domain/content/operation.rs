@@ -14,6 +14,9 @@ pub(crate) struct Operation {
     /// The lowest version among this server and the other live ones. An open page that is older offers a reload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) oldest_version: Option<String>,
+    /// The oldest version that opens this server's replicated log, such as `0.6`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) data_version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chat_url: Option<String>,
     /// Only for an operator.

@@ -24,6 +24,9 @@ pub(crate) struct Manifest {
     pub(crate) lacks: BTreeSet<Index>,
     /// The `--backup-keep` of its server.
     pub(crate) keep: Option<usize>,
+    /// The oldest version that restores it, such as `0.6`. Versions before 0.7 did not record that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) version: Option<String>,
 }
 
 #[derive(Deserialize)]

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 
-use super::{Backups, Generation, Manifest, incomplete, path_in};
+use super::{Backups, Generation, Manifest, SERVERS, incomplete, path_in};
 use crate::domain::{ClusterId, Index};
 
 /// What a manifest and the list of objects say about a generation. Only a restore reads all bytes.
@@ -15,6 +15,8 @@ pub(crate) struct Condition {
     pub(crate) files: usize,
     pub(crate) lacks: BTreeSet<Index>,
     pub(crate) keep: Option<usize>,
+    /// This version restores it, and so do all later ones. `None` if its manifest cannot be read.
+    pub(crate) version: Option<String>,
     /// Why it cannot be restored as it was written.
     pub(crate) damage: Option<String>,
 }
@@ -29,8 +31,15 @@ impl Condition {
             found.inspect(|size| bytes = bytes.saturating_add(**size)).is_none()
         });
         let damage = lost.map(|(name, _)| incomplete(&of.path(&name)).to_string());
-        let Manifest { holds, lacks, keep, .. } = manifest;
-        Self { bytes, files: holds.len(), lacks, keep, damage }
+        let Manifest { data, holds, lacks, keep, version } = manifest;
+        // Without a recorded version, the content shows which release has written it.
+        let writer = match of.format {
+            1 => "0.4",
+            _ if data.contains_key(SERVERS) => "0.6",
+            _ => "0.5",
+        };
+        let version = version.or_else(|| Some(writer.into()));
+        Self { bytes, files: holds.len(), lacks, keep, version, damage }
     }
 
     pub(crate) fn is_whole(&self) -> bool {

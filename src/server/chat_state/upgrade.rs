@@ -24,6 +24,7 @@ use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
 use crate::domain::Kind;
 use crate::domain::content::Release;
+use crate::domain::content::audit::Record;
 
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
@@ -48,6 +49,18 @@ pub(crate) enum RulesVersion {
 }
 
 impl RulesVersion {
+    /// The oldest version that opens data with these rules.
+    pub(crate) fn oldest_reader(self) -> &'static str {
+        match self {
+            Self::V0_2 => "0.2",
+            Self::V0_3 => "0.3",
+            V0_4 => "0.4",
+            V0_5 => "0.5",
+            V0_6 => "0.6",
+            V0_7 => "0.7",
+        }
+    }
+
     /// The type of the entry with which these rules begin.
     pub(crate) fn first_entry(self) -> Option<Kind> {
         match self {
@@ -86,6 +99,15 @@ impl ReplicatedStorage {
         self.people.advance(self.now);
         if version == V0_5 {
             old_lists::migrate(&mut self.edit_rooms());
+        }
+        // Older servers apply the earlier entries without a record, and all servers must have the same trail.
+        if version >= V0_7 {
+            let reader = version.oldest_reader();
+            let act = format!(
+                "finished the upgrade to {reader}: the servers cannot go back to an earlier version"
+            );
+            self.trail.act_as(&self.people, "");
+            self.trail.note(Record::new(act, "", ""));
         }
         Effect::Noted
     }

@@ -109,7 +109,13 @@ impl Appender<'_> {
             self.convert(step);
         }
         for (upgrade, version) in upgrades {
-            if let Some(index) = self.log.propose(upgrade, step) {
+            // Only this type has a record in the audit trail, which needs the time.
+            let appended = if upgrade.kind() == Kind::Rules0_7 {
+                self.stamp_and_append(upgrade, step)
+            } else {
+                self.log.propose(upgrade, step)
+            };
+            if let Some(index) = appended {
                 log::info!("from entry {index} on the log needs version {version}");
             }
         }

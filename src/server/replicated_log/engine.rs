@@ -340,6 +340,8 @@ impl Engine for LogEngine {
         let cause = self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause);
         status.wait_cause = waits_for.is_some().then_some(cause);
         status.order = Some(OrderStatus { waits_for, ..self.log.status() });
+        let reader = self.storage.now.rules.oldest_reader();
+        status.operation.data_version = status.operation.version.is_some().then(|| reader.into());
         status.operation.team = self.storage.people.team_name().into();
         status.operation.unreadable_entries = self.storage.unreadable_entries;
         status.logins = Some(self.logins.status());

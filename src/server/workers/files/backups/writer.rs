@@ -10,6 +10,7 @@ use crate::domain::{Index, Kind, Message};
 use crate::objects::folder::Folder;
 use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS};
 use crate::objects::{BackupPlan, Objects};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
 use crate::server::workers::files::Reach;
@@ -95,6 +96,7 @@ impl FileService<'_> {
         data: &Path,
     ) -> io::Result<()> {
         let mut files = self.copy_data(data)?;
+        let version = self.version_of_copy();
         self.copy_settings(data)?;
         // `restore --until` needs the deleted files that wait for their erasure.
         for id in self.folder.list()?.into_iter().chain(self.folder.in_bucket().list()?) {
@@ -103,7 +105,7 @@ impl FileService<'_> {
         // Failed attempts must not fill the place. If it refuses deletions, pruning reports that.
         let stored = backups.remove_unfinished(new).or_else(|_| plan.to.list(&new.path("")))?;
         let mut manifest = Manifest::default();
-        manifest.keep = Some(plan.keep);
+        (manifest.keep, manifest.version) = (Some(plan.keep), Some(version));
         for (id, message) in files {
             if !self.is_in_charge(plan) {
                 return Err(io::Error::other("a change of leader has interrupted it"));
@@ -128,6 +130,17 @@ impl FileService<'_> {
             }
         }
         backups.finish(new, &data.join(COPY), manifest)
+    }
+
+    /// The oldest version that restores the copy that was just made.
+    fn version_of_copy(&self) -> String {
+        // The copy may end with an upgrade that is not applied yet.
+        if !self.catches_up() {
+            return concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"))
+                .into();
+        }
+        // Version 0.4 cannot decrypt a generation.
+        self.look(|engine, _| engine.storage.now.rules).max(V0_5).oldest_reader().into()
     }
 
     /// Copies and verifies the log and the history.
