@@ -81,7 +81,7 @@ pub(super) enum Action {
     },
     /// After a restore: link this site again, in place of the one that the backup is from
     Resume {
-        /// Servers of another site, if the backup is older than the first link
+        /// Servers of another site, if the backup is older than the first link or than that site's addresses
         #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = address)]
         to: Vec<Address>,
         #[command(flatten)]

@@ -44,7 +44,7 @@ fn of_link(
                  Deletions and withdrawn rights reach it when it returns."
             ),
             format!(
-                "Check its servers and the network. Only if its disks and its backups are lost: roundtable site remove {site} --lost"
+                "Check its servers and the network. If both sites have new addresses, name one of its servers: roundtable site resume --to HOST:PORT. Only if its disks and its backups are lost: roundtable site remove {site} --lost"
             ),
         ),
         _ if let Some(third) = through => Condition::SiteLinkIndirect.trouble(

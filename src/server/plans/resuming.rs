@@ -47,9 +47,27 @@ pub(crate) fn find_first_site(to: &[String], own: &Servers) -> Result<FirstSite,
     Ok(FirstSite { name, listing, last: original.last })
 }
 
+/// The name of the site at `to`, which must be another site of the chat that `known` lists.
+pub(crate) fn site_at(to: &[String], known: &Listing, own: &Servers) -> Result<String, StartError> {
+    let there = order(&Servers { addresses: to.into(), tls: own.tls.clone() }, &Order::List)?;
+    let is_other = |name: &String| {
+        there.own.chat == known.own.chat
+            && known.survey.sites.contains_key(name)
+            && known.status.as_ref().is_some_and(|status| status.name != *name)
+    };
+    let name = there.status.map(|status| status.name).filter(is_other);
+    name.ok_or_else(|| StartError::Other("it is no other site that this site knows".into()))
+}
+
 /// The name of the site that would resume, and what is known of all sites. `None` if there is nothing to resume.
 fn find_site(to: &[String], servers: &Servers) -> Result<Option<(String, Listing)>, StartError> {
-    let listing = order(servers, &Order::List)?;
+    let mut listing = order(servers, &Order::List)?;
+    if !to.is_empty()
+        && let Ok(name) = site_at(to, &listing, servers)
+        && let Some((_, addresses)) = listing.survey.sites.get_mut(&name)
+    {
+        *addresses = to.into();
+    }
     // A restored site changes its standing only a moment after its start.
     let has_new_id = |name: &str| {
         listing.survey.sites.get(name).is_some_and(|(cluster, _)| *cluster != listing.own.cluster)
@@ -141,6 +159,7 @@ pub(super) fn plan(to: &[String], servers: &Servers) -> Result<Plan, StartError>
     }
     if witnesses.is_empty() && known.survey.sites.len() != 1 {
         plan.is_partial = true;
+        plan.note("If the other sites have new addresses since the backup, name one of their servers: --to HOST:PORT".into());
         plan.lose(format!("No other site answers, so nothing shows that the former {name} is gone. If it still runs, this cluster replaces it."));
     }
     Ok(plan)

@@ -209,6 +209,7 @@ impl Mesh {
                     .site(name)
                     .iter()
                     .flat_map(|it| &it.addresses)
+                    .chain(cx.engine.services.sites.typed_addresses.get(name).into_iter().flatten())
                     .for_each(|it| cx.core.dial_site(it, name, cx.step));
             }
         }

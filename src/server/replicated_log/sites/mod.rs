@@ -68,6 +68,8 @@ pub(crate) struct Links {
     awaited: BTreeMap<Stamp, Vec<Answer>>,
     /// The orders that wait until a site has gone, by connection and id; `None` until their entry is applied.
     removals: BTreeMap<(ConnId, String), Option<(Subject, Answer)>>,
+    /// Where an operator has found other sites, whose records here may be outdated.
+    typed_addresses: BTreeMap<String, Vec<String>>,
     /// The links that the leader has reported last.
     report: Vec<LinkStatus>,
     /// When it next looks for clients that have waited for long.

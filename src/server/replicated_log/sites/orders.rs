@@ -66,6 +66,11 @@ pub(crate) enum Order {
         at_once: bool,
     },
     Resume,
+    /// Lets this server also dial the site `name` at these addresses, until the server stops. The link then brings the site's current record.
+    Seek {
+        name: String,
+        addresses: Vec<Address>,
+    },
     /// Makes this cluster the first site `name` again. Its backup is older than the link to the `other` site, and ends with the entry `last`.
     Rejoin {
         name: String,
@@ -115,6 +120,12 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         request.reply(core, &Router(&engine.storage).stock(subjects, after));
         return Ok(());
     }
+    if let Order::Seek { name, addresses } = &order
+        && engine.storage.sites.directory().site(name).is_some()
+    {
+        let addresses = addresses.iter().take(ADDRESSES_MAX).map(Address::to_string).collect();
+        engine.services.sites.typed_addresses.insert(name.clone(), addresses);
+    }
     if !matches!(order, Order::List) && !core.is_ready() {
         return Err(not_ready(&msg.message_id, "the server is starting"));
     }
@@ -147,7 +158,9 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>, Denial> {
     let (own, sites) = (own_site(engine, core), &engine.storage.sites);
     Ok(Some(match order {
-        Order::List | Order::Survey { .. } | Order::Stock { .. } => return Ok(None),
+        Order::List | Order::Survey { .. } | Order::Stock { .. } | Order::Seek { .. } => {
+            return Ok(None);
+        }
         _ if core.config.design != Design::Raft || core.takes_guests() => {
             return Err(Denial::Site("the servers of a site need --design raft and --guests no"));
         }
@@ -166,14 +179,12 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         Order::Address { addresses } if addresses.len() > ADDRESSES_MAX => {
             return Err(Denial::Site("a site has at most 9 addresses"));
         }
+        Order::Address { addresses } if addresses.is_empty() => {
+            Turn::Describe(Site { is_fixed: false, ..own })
+        }
         Order::Address { addresses } => {
-            let is_fixed = !addresses.is_empty();
-            let addresses = if is_fixed {
-                addresses.iter().map(Address::to_string).collect()
-            } else {
-                own.addresses
-            };
-            Turn::Describe(Site { addresses, is_fixed, ..own })
+            let addresses = addresses.iter().map(Address::to_string).collect();
+            Turn::Describe(Site { addresses, is_fixed: true, ..own })
         }
         Order::Remove { name, lost: false, .. } if sites.unreachable().contains_key(&*name) => {
             return Err(Denial::Site(
