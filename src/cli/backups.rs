@@ -85,7 +85,8 @@ pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
     match command {
         BackupsCommand::List { place, key_file, bucket } => {
             check_folder(&place)?;
-            list(&Backups::new(bucket.open(&place)?, given_key(key_file.as_deref())?.as_ref()))
+            let (store, key) = (bucket.open(&place)?, given_key(key_file.as_deref())?);
+            list(&Backups::new(store, key.as_ref()), key.is_some())
         }
         BackupsCommand::Now { accept_loss, connect } => {
             order_all(&connect, Task::BackUp { accepts_loss: accept_loss })
@@ -103,7 +104,8 @@ pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
     .map(|()| Outcome::Done)
 }
 
-fn list(backups: &Backups) -> Result<(), StartError> {
+fn list(backups: &Backups, has_key: bool) -> Result<(), StartError> {
+    let lacking_key = if has_key { "needs another --key-file" } else { "needs --key-file" };
     let chats = chats_in(backups)?;
     let failed = |error| StartError::Other(format!("cannot read {}: {error}", backups.store));
     let mut rows = vec![
@@ -121,9 +123,7 @@ fn list(backups: &Backups) -> Result<(), StartError> {
                 (None, 0) => "complete".into(),
                 (None, count) => format!("lacks {count} of the shared files"),
             }];
-            state.extend(
-                (!backups.has_key_of(&generation)).then(|| "needs another --key-file".into()),
-            );
+            state.extend((!backups.has_key_of(&generation)).then(|| lacking_key.into()));
             state.extend(chats.successor(*id).map(|new| format!("taken over by {new}")));
             let (name, time) = (generation.to_string(), local_time(&generation));
             rows.push([
@@ -182,6 +182,7 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
     let found;
     (found, servers.addresses) =
         servers_of_chat(&servers, named_cluster(connect))?.into_iter().unzip::<_, _, Vec<_>, _>();
+    let is_take_over = matches!(task, Task::TakeOver { .. });
     let (mut is_done, mut failed, mut skipped) = (false, Vec::new(), Vec::new());
     if let Task::TakeOver { from: Some(from) } = task {
         #[cfg(feature = "tls")]
@@ -198,8 +199,10 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
             }
             Progress::Failed(reason) => failed.push(format!("{node}: {reason}")),
             Progress::Skipped(Skip { reason, cause }) => {
-                if cause == Cause::NoBackupPlace {
-                    warn(&format!("{node} makes no backups"));
+                if cause == Cause::NoBackupPlace && (is_done || !is_take_over) {
+                    warn(&format!(
+                        "{node} makes no backups: the setting backup-to is off or missing; see roundtable settings"
+                    ));
                 }
                 skipped.push(format!("{node}: {reason}"));
             }
@@ -209,6 +212,10 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
     Err(StartError::Other(match (&failed[..], &skipped[..]) {
         ([], _) if is_done => return Ok(()),
         ([], []) => "no server answers".into(),
+        ([], _) if is_take_over => format!(
+            "nothing was done: there is nothing to take over from that chat ({}); roundtable explain prints this command with the right id",
+            skipped.join("; ")
+        ),
         ([], _) => format!("nothing was done ({})", skipped.join("; ")),
         _ => failed.join("; "),
     }))

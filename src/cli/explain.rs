@@ -14,7 +14,7 @@ use crate::client::{ChatClient, fetch_status};
 use crate::domain::ClusterName;
 use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
-use crate::explain::{Finding, NamedFinding, Weight, address, certificates, diagnose};
+use crate::explain::{Finding, NamedFinding, Weight, address, certificates, diagnose, recovered};
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
 use crate::visible::visible;
@@ -34,8 +34,15 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let mut findings = diagnose(&answers);
     let said: Vec<_> = said.collect();
     findings.extend(look_as_browser(&said));
-    let former = said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref()));
-    findings.extend(former.or_else(|| chat_address::try_it(&said, tls.as_ref())));
+    // Changing the address needs a majority.
+    if !findings[0].lacks_majority() {
+        let former = said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref()));
+        findings.extend(former.or_else(|| chat_address::try_it(&said, tls.as_ref())));
+    }
+    // The other remedies would keep the old chat alive.
+    if let Some(finding) = said.first().and_then(|(_, own)| find_successor(own, tls.as_ref())) {
+        findings = vec![finding];
+    }
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     let must_act = findings.iter().any(NamedFinding::needs_action);
     let findings: Vec<_> = findings.into_iter().map(NamedFinding::unnamed).collect();
@@ -46,6 +53,13 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     show!("{text}");
     let answered = answers.iter().any(|answer| answer.status.is_ok());
     Ok(if answered && !(checks && must_act) { Outcome::Done } else { Outcome::Failed })
+}
+
+/// Asks the members that `own` has not met since its start, in case one of them has recovered the chat.
+pub(super) fn find_successor(own: &ClusterStatus, tls: Option<&ClientTls>) -> Option<NamedFinding> {
+    let addresses = own.operation.unmet_members.iter().map(ToString::to_string).collect();
+    let answers = ask_everyone(addresses, tls);
+    answers.iter().find_map(|answer| recovered::superseded(own, answer.status.as_ref().ok()?))
 }
 
 /// Asks at the chat's address, if a restore has brought that from a server of the original chat.

@@ -17,7 +17,7 @@ use super::join_token::{JoinToken, LASTS, no_tls, quoted, random_token};
 use super::output::say;
 use super::restore::{RestoreArgs, local_ms, restore};
 use super::user::{INVITATION_MS, SEND_LINK};
-use super::{Outcome, page_link};
+use super::{Outcome, page_link, warn};
 use crate::client::status_query::ask;
 use crate::client::status_query::{list_accounts, refused};
 use crate::client::{Operator, QueryError, fetch_status};
@@ -158,6 +158,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         .map(|from| restore_into(&mut install, from, args, &key))
         .transpose()?;
     let own = start(&install, &key)?;
+    if !install.is_new() {
+        warn_of_old_server(&own)?;
+    }
     settle(&mut install, &key, &own)?;
     if waiting.is_some() || !install.is_new() {
         changes::note_waiting(&own, waiting.unwrap_or_default())?;
@@ -171,6 +174,21 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         relocation::check_chat_address(&own, &former);
     }
     places::confirm(&install, &own).and(trusted).map(|()| outcome)
+}
+
+/// Warns if the running server has another version than this command, or a chat that was recovered elsewhere.
+fn warn_of_old_server(own: &Servers) -> Result<(), StartError> {
+    let status = patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?;
+    let version = env!("CARGO_PKG_VERSION");
+    if let Some(running) = status.operation.version.as_ref().filter(|running| *running != version) {
+        warn(&format!(
+            "the running server has version {running}; to start {version}, stop the server and repeat this command"
+        ));
+    }
+    if let Some(finding) = super::explain::find_successor(&status, own.tls.as_ref()) {
+        warn(&format!("{} {}", finding.what, finding.remedy.unwrap_or_default()));
+    }
+    Ok(())
 }
 
 fn restore_into(

@@ -10,7 +10,9 @@ use super::outbound::OutboundSettings;
 use super::sign_on::SignOnSettings;
 use super::stores::{Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::settings::{NONE, Values, is_of_provider, is_of_stores, is_secret};
+use crate::domain::content::settings::{
+    NONE, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
+};
 use crate::domain::provider::ProviderSettings;
 use crate::input::address::web_url;
 use crate::input::{keyword, size, trim};
@@ -143,11 +145,14 @@ impl Outside for Started {
         let command = Flags::command();
         let arg = command.get_arguments().find(|it| it.get_long() == Some(name));
         let Some(arg) = arg.filter(|_| !is_secret(name)) else { return Ok(text.into()) };
-        if text == NONE && self.rows.iter().any(|it| it[0] == name && it[2] != NONE) {
+        let flags = Flags::of([(name, text)].into_iter());
+        let means_none =
+            text == NONE || flags.is_err() && WORDS_FOR_NONE.contains(&&*keyword(text));
+        if means_none && self.rows.iter().any(|it| it[0] == name && it[2] != NONE) {
             return Err("cannot be turned off; give a value, or unset it".into());
         }
-        let flags = Flags::of([(name, text)].into_iter())?;
-        if matches!(flags.stores.backup_to, Some(Place::Folder(_))) && Path::new(text).is_relative()
+        if matches!(flags?.stores.backup_to, Some(Place::Folder(_)))
+            && Path::new(text).is_relative()
         {
             return Err("give s3://BUCKET/PREFIX, or the full path of a folder".into());
         }

@@ -67,7 +67,7 @@ pub(crate) fn remedy_for_unserved(status: &ClusterStatus) -> String {
         None => "URL".into(),
     };
     format!(
-        "Let that name lead to a server of this chat, or change the address: roundtable settings set chat-url {url}"
+        "Let a server of this chat answer there, or change the address: roundtable settings set chat-url {url}"
     )
 }
 

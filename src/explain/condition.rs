@@ -12,6 +12,7 @@ pub(crate) enum Condition {
     Writable,
     NoServerAnswers,
     SeveralClusters,
+    Superseded,
     NotFounded,
     NoMajority,
     NoMajorityStores,
@@ -27,6 +28,7 @@ pub(crate) enum Condition {
     ServerAlone,
     ServerLags,
     FormerMember,
+    OriginalRuns,
     OtherLeader,
     LinkDown,
     PortClosed,
@@ -116,6 +118,10 @@ impl NamedFinding {
                 self.condition,
                 NoLeader | TwoVoters | FilesMissing | FilesUnmoved | UpgradeUnfinished
             )
+    }
+
+    pub(crate) fn lacks_majority(&self) -> bool {
+        self.condition == Condition::NoMajority
     }
 
     pub(crate) fn unnamed(self) -> Finding {

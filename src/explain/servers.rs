@@ -104,7 +104,8 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
 
 fn remedy_for_dead(said: &[&ClusterStatus], id: &NodeId) -> String {
     // Both need a majority.
-    let replace = said.iter().any(|status| status.order.is_some() && status.leader.is_some()).then(|| format!(
+    let is_led = said.iter().any(|status| status.order.is_some() && status.leader.is_some());
+    let replace = (is_led && !super::verdict::of_one_order(said).lacks_majority()).then(|| format!(
         " If it is gone for good, get a token from roundtable invite --server, and run on a new machine: roundtable join TOKEN \
          --replace {id}. To go on without it: roundtable member remove {id}"
     ));

@@ -120,6 +120,7 @@ fn count_voters(present: &[&NodeId], empty: &[&NodeId], all: usize) -> String {
     let (count, are) = (present.len(), if present.len() == 1 { "is" } else { "are" });
     let [present, wiped] = [present, empty].map(|ids| names(ids.iter().copied()));
     match empty {
+        [] if (count, all) == (1, 1) => "the only voter is up".into(),
         [] if count == all => format!("all {all} voters are up"),
         [] => format!("{count} of {all} voters {are} up ({present})"),
         _ => format!(

@@ -112,7 +112,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "JoinAck" => rewrite::<JoinAck>(content),
         "MembersContent" => rewrite::<MembersContent>(content),
         #[cfg(feature = "replicated-log")]
-        "Machines" => rewrite::<crate::domain::content::machines::Machines>(content),
+        "Machines" => rewrite::<content::machines::Machines>(content),
         "TermStart" => rewrite::<TermStart>(content),
         "RequestVote" => rewrite::<raft_content::RequestVote>(content),
         "AppendEntries" => rewrite::<raft_content::AppendEntries>(content),

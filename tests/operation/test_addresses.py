@@ -62,9 +62,33 @@ class Addresses(MachineCase):
         old.operate("settings", "set", "backup-keep", "9")
         original = json.loads(old.operate("status", "--format", "json").stdout)["cluster_id"]
         old.close()
+        self.assertIn(f"name {old.data}", new.set_up("init", "--restore", old.folder, "--key-file", old.key, code=1).stderr)
         new.set_up("init", "--restore", old.data, "--key-file", old.key)
         self.assertIn("makes none now", new.operate("explain", "--check", code=1).stdout)
+        self.assertIn("nothing to take over", new.operate("backups", "take-over", original[::-1], code=1).stderr)
         new.operate("backups", "take-over", original)
         values = settings_of(new)
         self.assertEqual([values[name] for name in ("backup-to", "backup-keep", "chat-url")], [str(place), "9", "https://chat.test/"])
         self.assertNotIn("backup_keep", (new.folder / "settings.json").read_text())
+
+    def test_sites_that_have_both_moved_are_linked_again(self):
+        main, lyon = sites = self.machines(2)
+        lyon.set_up("join", tokens_in(main.set_up("init"))[0], "--site", "lyon")
+        for machine in sites:
+            machine.close()
+        for machine in sites:
+            machine.draw_address()
+            machine.set_up("init", "--move")
+        until("explain has the remedy", lambda: "roundtable site resume --to" in main.operate("explain").stdout)
+        self.assertIn("is not used", main.operate("site", "resume", "--to", main.address).stderr)
+        main.operate("site", "resume", "--to", lyon.address)
+        until("all is well", lambda: passes_check(main) and passes_check(lyon))
+
+    def test_each_word_for_off_works_in_init_and_in_the_settings(self):
+        (chat,) = self.machines(1)
+        for flags in (["--backup-to", "off", "--chat-url", "no"], ["--backup-to", "None"]):
+            chat.set_up("init", *flags)
+            values = settings_of(chat)
+            self.assertEqual([values["backup-to"], values["chat-url"], values["guests"]], ["none", "none", "no"])
+            chat.operate("settings", "set", f"backup-to={self.folder()}", "guests=none")
+        self.assertIn("cannot be turned off", chat.operate("settings", "set", "backup-every=off", code=1).stderr)

@@ -56,6 +56,12 @@ class Recover(MachineCase):
         run("verify", min(first.folder.glob("data.before-recovery-*")), "--key-file", first.key)
 
         self.assertIn("move its data folder away", recover(second, "--yes", code=1).stderr)
+        self.assertIn("from before a recovery", third.set_up("init").stderr)
+        self.assertIn("The recovered chat runs on n1", second.operate("explain", "--check", code=1).stdout)
+        until("the recovered chat notices", lambda: "from before the recovery runs" in first.operate("explain").stdout)
+        recovered_id = json.loads(first.operate("status", "--format", "json").stdout)["cluster_id"]
+        self.assertIn("still runs", third.operate("backups", "take-over", recovered_id, "--yes", code=1).stderr)
+        third.close()
         second.close()
         self.assertIn("before a restore", second.set_up("join", tokens_in(done)[0], code=1).stderr)
         shutil.rmtree(second.data)

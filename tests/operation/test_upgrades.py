@@ -93,7 +93,7 @@ class Upgrades(MachineCase):
         chat.set_up("init")
         quote(chat, bot)
         third, upgraded = chat.back_up(), status_of(chat)["cluster_id"]
-        self.assertEqual(list(map(versions_in(place, chat).get, (first, second, third))), ["0.6", "0.5", "0.7"])
+        self.assertEqual(list(map(versions_in(place, chat).get, (first, second, third))), ["<=0.6", "0.5", "0.7"])
         chat.close()
         chat.set_up("init", program=LAST_RELEASE, code=1)
         chat.data.rename(self.folder() / "upgraded")

@@ -15,6 +15,7 @@ use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::settings::{
     NONE, PLACES, RETENTION, Row, Text, Values, is_chat_wide_flag, is_secret,
 };
+use crate::domain::content::sites::Standing;
 use crate::error::StartError;
 use crate::explain::address;
 
@@ -35,6 +36,7 @@ pub(super) fn apply_to_machine(
         // The service may write to a folder only after a restart.
         Setting::Value(place) if flag == "backup-to" => {
             install.is_package
+                && place != NONE
                 && install.get(flag).as_ref() != Some(place)
                 && matches!(Place::parse(place), Ok(Place::Folder(_)))
         }
@@ -130,6 +132,11 @@ pub(super) fn remind(own: &Servers) {
     }
     if let Ok(status) = own.ask(|address, tls| fetch_status(address, "", tls)) {
         status.operation.settings.as_ref().inspect(|report| say_what_waits(report));
+        if status.operation.sites.as_ref().is_some_and(|site| site.standing == Standing::Restored) {
+            warn(
+                "nobody can write at this site yet. If its former servers are gone for good, run: roundtable site resume",
+            );
+        }
         let unserved =
             address::wrong_port(&status).or_else(|| try_former_address(&status, own.tls.as_ref()));
         if let Some(finding) = unserved {

@@ -13,9 +13,10 @@ use crate::client::fetch_status;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::operation::{Progress, Skip, Task};
-use crate::domain::content::settings::PLACES;
+use crate::domain::content::settings::{NONE, PLACES, WORDS_FOR_NONE};
 use crate::error::StartError;
 use crate::explain::owners;
+use crate::input::keyword;
 use crate::objects::{Objects, has_files, owner, try_writing};
 use crate::visible::visible_lines;
 
@@ -48,7 +49,16 @@ fn fault_of(folder: &Path, install: &Installation) -> Option<&'static str> {
 
 /// A mistake is cheapest before the settings are written. Returns those in `args`, with a folder as its full path.
 pub(super) fn check(args: &InitArgs, install: &Installation) -> Result<Shared, StartError> {
-    let (settings, mut typed) = (&args.stores, args.given.read()?);
+    let (mut settings, mut typed) = (args.stores.clone(), args.given.read()?);
+    for flag in ["backup-to", "chat-url", "s3-endpoint"] {
+        if matches!(typed.get(flag), Some(Setting::Value(text)) if WORDS_FOR_NONE.contains(&&*keyword(text)))
+        {
+            settings.backup_to.take_if(|_| flag == "backup-to");
+            typed.remove(flag);
+            // A new chat has these settings off by default.
+            typed.extend((!install.is_new()).then(|| (flag.into(), Setting::Value(NONE.into()))));
+        }
+    }
     if let Some(Place::Folder(folder)) = &settings.backup_to
         && let Some(Setting::Value(text)) = typed.get("backup-to")
         && let Some(fault) = doubt_about(text, typed.contains_key("s3-endpoint"))
@@ -62,7 +72,7 @@ pub(super) fn check(args: &InitArgs, install: &Installation) -> Result<Shared, S
     settings.bucket.outbound.read()?;
     // In a chat that exists, the servers try the places.
     if install.is_new() {
-        try_out(settings, install)?;
+        try_out(&settings, install)?;
     }
     Ok(typed)
 }

@@ -57,7 +57,12 @@ fn check(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), Sta
 /// Warns if the chat's address still names the server's `former` address.
 pub(super) fn check_chat_address(own: &Servers, former: &str) {
     let Ok(status) = own.ask(|address, tls| fetch_status(address, "", tls)) else { return };
-    if address::of_chat(&status).is_some_and(|(host, port)| format!("{host}:{port}") == former) {
+    // The end of `init` has already warned about an address from before a restore.
+    let is_told =
+        status.operation.original.iter().any(|original| original.addresses.contains(former));
+    if !is_told
+        && address::of_chat(&status).is_some_and(|(host, port)| format!("{host}:{port}") == former)
+    {
         warn(&format!(
             "the chat's address is still {former}. {}",
             address::remedy_for_unserved(&status)

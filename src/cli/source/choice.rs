@@ -24,6 +24,11 @@ pub(in crate::cli) fn check_folder(place: &Place) -> Result<(), StartError> {
             "does not exist, so it is not the data folder of a server, nor a place of backups"
                 .into()
         }
+        _ if !["node.json", "backups"].iter().any(|name| path.join(name).exists())
+            && path.join("data/node.json").exists() =>
+        {
+            format!("is not the data folder of a server; name {}", path.join("data").display())
+        }
         Some(above) if !["node.json", "backups"].iter().any(|it| path.join(it).exists()) => {
             format!("is only a part of the backups; name {}", above.display())
         }

@@ -60,6 +60,12 @@ pub(crate) struct Operation {
     /// Only for an operator, and only at the server whose data folder was restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) original: Option<Original>,
+    /// The address of a server of the original that runs again, and dials this server as its member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) returned_original: Option<Address>,
+    /// The recorded addresses of the members that this server has not met since its start.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unmet_members: BTreeSet<Address>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) acme: Option<super::certificate::AcmeStatus>,
     /// Whether the server has a `--trusted-proxy`.

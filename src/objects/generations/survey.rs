@@ -32,13 +32,13 @@ impl Condition {
         });
         let damage = lost.map(|(name, _)| incomplete(&of.path(&name)).to_string());
         let Manifest { data, holds, lacks, keep, version } = manifest;
-        // Without a recorded version, the content shows which release has written it.
+        // Without a recorded version, the content shows which release has written it. An earlier one may restore it, too.
         let writer = match of.format {
             1 => "0.4",
             _ if data.contains_key(SERVERS) => "0.6",
             _ => "0.5",
         };
-        let version = version.or_else(|| Some(writer.into()));
+        let version = version.or_else(|| Some(format!("<={writer}")));
         Self { bytes, files: holds.len(), lacks, keep, version, damage }
     }
 

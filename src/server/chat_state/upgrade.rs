@@ -104,7 +104,7 @@ impl ReplicatedStorage {
         if version >= V0_7 {
             let reader = version.oldest_reader();
             let act = format!(
-                "finished the upgrade to {reader}: the servers cannot go back to an earlier version"
+                "upgraded to {reader}, and a new feature is now in use: the servers cannot go back to an earlier version"
             );
             self.trail.act_as(&self.people, "");
             self.trail.note(Record::new(act, "", ""));

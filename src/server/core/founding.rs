@@ -19,11 +19,11 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::domain::content::operation::Original;
 use crate::domain::content::{ClusterIds, Hello};
-use crate::domain::{ClusterId, Kind, Message, RequestError};
+use crate::domain::{Address, ClusterId, Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
@@ -33,6 +33,8 @@ use crate::server::step::Step;
 
 /// The most ids that are kept. The largest are dropped. Each further id comes from a merger by an operator.
 const IDS_MAX: usize = 64;
+/// A server of the original counts as running for this long after its dial. It dials every two seconds.
+const ORIGINAL_HEARD: Duration = Duration::from_secs(6);
 
 /// The cluster of a server, and how the server finds and reaches the other members.
 #[derive(Debug)]
@@ -43,6 +45,10 @@ pub(crate) struct Cluster {
     fixed_id: Option<ClusterId>,
     /// The cluster from which this one was restored, if the restore used this server's data folder.
     pub(crate) original: Option<Original>,
+    /// The address of the original's server that has dialled this server last, and when.
+    original_heard: Option<(Address, Instant)>,
+    /// The recorded addresses of the members that this server has not met since its start.
+    pub(crate) unmet_members: BTreeSet<Address>,
     /// Addresses to dial, and when.
     pub(crate) dials: Dials,
     /// How the server finds others and is found by them.
@@ -56,9 +62,25 @@ impl Cluster {
             ids: BTreeSet::new(),
             fixed_id: None,
             original: None,
+            original_heard: None,
+            unmet_members: BTreeSet::new(),
             dials,
             discovery: Discovery::default(),
         }
+    }
+
+    /// Notes the sender of a refused `hello`, if it belongs to the cluster from which this one was restored.
+    pub(crate) fn note_refused(&mut self, hello: &Hello, now: Instant) {
+        if self.original.as_ref().is_some_and(|original| hello.cluster_id == Some(original.cluster))
+        {
+            self.original_heard = Some((hello.address.clone(), now));
+        }
+    }
+
+    /// The address of a server of the original that keeps dialling this server.
+    pub(crate) fn returned_original(&self, now: Instant) -> Option<Address> {
+        let (address, heard_at) = self.original_heard.as_ref()?;
+        (now < *heard_at + ORIGINAL_HEARD).then(|| address.clone())
     }
 
     /// The current and former ids.

@@ -10,7 +10,7 @@ use crate::domain::ClusterId;
 use crate::domain::content::operation::{Original, Ownership};
 use crate::domain::content::plan::{Asks, Plan};
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest, Text};
-use crate::domain::content::{ClusterStatus, Release};
+use crate::domain::content::{ClusterStatus, Liveness, Release};
 use crate::domain::plural::counted;
 use crate::error::StartError;
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
@@ -34,10 +34,17 @@ pub(super) fn sign_of_life(
     servers: &Servers,
 ) -> Result<Option<String>, StartError> {
     let (_, statuses) = own_cluster(servers)?;
-    Ok(find_original(chat, &statuses).and_then(|original| {
-        let addresses = original.addresses.iter().cloned().collect();
-        still_answers(&name_of(chat), (original.cluster, addresses), servers)
-    }))
+    let original = find_original(chat, &statuses);
+    let mut addresses = original.map(|original| original.addresses.clone()).unwrap_or_default();
+    // After a recovery, the other chat may run on a machine that this chat still counts as a member.
+    for status in &statuses {
+        let dead = status.servers.iter().filter(|server| server.state != Liveness::Alive);
+        let absent = dead.map(|server| &server.address).chain(&status.operation.unmet_members);
+        addresses.extend(absent.map(ToString::to_string));
+    }
+    let other = chat.or(original.map(|original| original.cluster));
+    let other = other.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
+    Ok(other.and_then(|id| still_answers(&name_of(chat), (id, Vec::from_iter(addresses)), servers)))
 }
 
 /// The settings that a take-over from `original` enables.

@@ -31,7 +31,9 @@ impl ServerNode {
             self.core.close(conn, "this server does not know its cluster yet", step);
             return Ok(());
         }
-        self.core.check_cluster_id(&hello, dialled.as_deref())?;
+        self.core
+            .check_cluster_id(&hello, dialled.as_deref())
+            .inspect_err(|_| self.core.cluster.note_refused(&hello, step.now))?;
         if self.core.is_twin(&hello, step.now) {
             self.core.close(conn, "an earlier start of this server still runs", step);
             return Ok(());

@@ -211,7 +211,7 @@ impl ServerNode {
             not_ready: self.takes_no_clients(step),
             wait_cause: None,
             limits: self.limits(step),
-            operation: self.operation(),
+            operation: self.operation(step),
             missing_files: 0,
             pushes: None,
         };
@@ -221,7 +221,7 @@ impl ServerNode {
     }
 
     /// What surrounds this server. The engine adds its part later.
-    fn operation(&self) -> Operation {
+    fn operation(&self, step: &Step) -> Operation {
         let Core { settings, servers, cluster, jobs, .. } = &self.core;
         let is_started_from_flags = settings.outside.is_some();
         Operation {
@@ -230,6 +230,8 @@ impl ServerNode {
             chat_url: settings.chat_url.clone(),
             has_proxy: settings.has_proxy,
             original: cluster.original.clone(),
+            returned_original: cluster.returned_original(step.now),
+            unmet_members: cluster.unmet_members.clone(),
             ..jobs.status()
         }
     }

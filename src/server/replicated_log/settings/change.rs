@@ -174,12 +174,17 @@ fn choose(
     Ok(chosen)
 }
 
-/// The value that turns the setting `name` off, if `typed` asks for that, and the setting is off by `default`.
+/// The value that turns the setting `name` off, if `typed` asks for that. Most such settings are off by `default`.
 fn turned_off<'a>(name: &str, default: &'a str, typed: &str) -> Option<&'a str> {
-    let is_off_by_default = default == NONE || ["retain", "registration"].contains(&name);
+    let off = match name {
+        "guests" | "passwords" => "no",
+        "retain" | "registration" => default,
+        _ if default == NONE => NONE,
+        _ => return None,
+    };
     // A secret arrives as the text of its file.
     let asks = !is_secret(name) && WORDS_FOR_NONE.contains(&&*keyword(typed));
-    (is_off_by_default && asks).then_some(default)
+    asks.then_some(off)
 }
 
 /// The value `typed` in its usual spelling.

@@ -16,8 +16,6 @@ use crate::server::step::Step;
 pub(super) struct MachineKeeper {
     /// This machine's chat-wide flags, which stay the same while the server runs.
     flags: Option<Values>,
-    /// The recorded addresses that this server dials.
-    sought: BTreeSet<Address>,
 }
 
 fn member_ids(log: &LogReplica) -> impl Iterator<Item = &NodeId> {
@@ -48,21 +46,25 @@ impl MachineKeeper {
         let machines = Machines { addresses: addresses.collect(), flags };
         log.membership.record_machines(machines, step);
     }
+}
 
-    /// Dials each member that this server has not heard of since its start. The core dials the other servers.
-    pub(super) fn seek(&mut self, log: &LogReplica, core: &mut Core, now: Instant) {
-        let unmet =
-            member_ids(log).filter(|id| **id != core.server_id && !core.servers.contains_key(*id));
-        let sought: BTreeSet<Address> =
-            unmet.filter_map(|id| log.membership.recorded_address(id).cloned()).collect();
-        for address in self.sought.difference(&sought) {
-            if core.servers.values().all(|server| server.address != *address) {
-                core.cluster.dials.forget(address);
-            }
+/// Dials the [`unmet_members`]. The core dials the other servers.
+pub(super) fn seek_members(log: &LogReplica, core: &mut Core, now: Instant) {
+    let sought = unmet_members(log, core);
+    for address in core.cluster.unmet_members.difference(&sought) {
+        if core.servers.values().all(|server| server.address != *address) {
+            core.cluster.dials.forget(address);
         }
-        for address in &sought {
-            core.cluster.dials.want(address, now);
-        }
-        self.sought = sought;
     }
+    for address in &sought {
+        core.cluster.dials.want(address, now);
+    }
+    core.cluster.unmet_members = sought;
+}
+
+/// The recorded addresses of the members that this server has not heard of since its start.
+pub(super) fn unmet_members(log: &LogReplica, core: &Core) -> BTreeSet<Address> {
+    let unmet =
+        member_ids(log).filter(|id| **id != core.server_id && !core.servers.contains_key(*id));
+    unmet.filter_map(|id| log.membership.recorded_address(id).cloned()).collect()
 }

@@ -115,7 +115,7 @@ impl LogEngine {
         forget_removed(&self.log, core);
         self.log.tick(step);
         // After the tick, in which `--recover` removes the members of the former cluster.
-        self.upkeep.machines.seek(&self.log, core, step.now);
+        machines::seek_members(&self.log, core, step.now);
         self.upkeep.machines.record(&mut self.log, &self.services.settings, core, step);
         let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
         if has_no_disk && self.log.state() == ServerState::Leader {

@@ -29,6 +29,7 @@ impl Recovery for LogEngine {
         core.lifecycle.log_at_start =
             Some((self.log.membership.disks.at_start, self.log.log_end()));
         note_cluster(&self.log, core);
+        core.cluster.unmet_members = super::machines::unmet_members(&self.log, core);
         core.presence.server_grace = Some(SERVER_GRACE);
         core.presence.entries = Some(Vec::new());
         Ok(())

@@ -154,7 +154,7 @@ impl Worker for Mailer {
                 commit(&user, Change::End(letter, None), leader);
             }
             Some(SmtpFailure { step: SmtpStep::Compose, reason, .. }) => {
-                give_up(&user, letter, reason, leader)
+                give_up(&user, letter, reason, leader);
             }
             Some(failure) => self.fail(&user, letter, failure, leader),
         }
