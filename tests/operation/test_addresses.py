@@ -72,17 +72,19 @@ class Addresses(MachineCase):
         self.assertNotIn("backup_keep", (new.folder / "settings.json").read_text())
 
     def test_sites_that_have_both_moved_are_linked_again(self):
-        main, lyon = sites = self.machines(2)
+        main, lyon, second = self.machines(3)
         lyon.set_up("join", tokens_in(main.set_up("init"))[0], "--site", "lyon")
-        for machine in sites:
-            machine.close()
-        for machine in sites:
-            machine.draw_address()
-            machine.set_up("init", "--move")
+        main.close()
+        lyon.draw_address()
+        lyon.set_up("init", "--move")
+        second.set_up("join", tokens_in(lyon.operate("invite", "--server"))[0])
+        main.draw_address()
+        main.set_up("init", "--move")
         until("explain has the remedy", lambda: "roundtable site resume --to" in main.operate("explain").stdout)
         self.assertIn("is not used", main.operate("site", "resume", "--to", main.address).stderr)
-        main.operate("site", "resume", "--to", lyon.address)
-        until("all is well", lambda: passes_check(main) and passes_check(lyon))
+        # This server does not lead.
+        main.operate("site", "resume", "--to", second.address)
+        until("all is well", lambda: passes_check(main))
 
     def test_each_word_for_off_works_in_init_and_in_the_settings(self):
         (chat,) = self.machines(1)

@@ -46,8 +46,11 @@ pub(super) fn run(to: &[Address], own: &Servers) -> Result<(), StartError> {
 /// Gives the addresses `to` of another site to each server of this site, because any of them may lead.
 fn seek(to: &[Address], known: &Listing, own: &Servers) -> Result<(), StartError> {
     let typed: Vec<String> = to.iter().map(Address::to_string).collect();
-    let name = site_at(&typed, known, own)?;
-    let seek = Order::Seek { name: name.clone(), addresses: to.into() };
+    let (name, voters) = site_at(&typed, known, own)?;
+    // Only the leader of that site takes a link.
+    let voters = voters.iter().filter_map(|address| address.parse().ok());
+    let seek =
+        Order::Seek { name: name.clone(), addresses: voters.chain(to.iter().cloned()).collect() };
     for (_, address) in servers_of_chat(own, None)? {
         order(&Servers { addresses: vec![address], tls: own.tls.clone() }, &seek)?;
     }

@@ -47,8 +47,12 @@ pub(crate) fn find_first_site(to: &[String], own: &Servers) -> Result<FirstSite,
     Ok(FirstSite { name, listing, last: original.last })
 }
 
-/// The name of the site at `to`, which must be another site of the chat that `known` lists.
-pub(crate) fn site_at(to: &[String], known: &Listing, own: &Servers) -> Result<String, StartError> {
+/// The name and the addresses of the site at `to`, which must be another site of the chat that `known` lists.
+pub(crate) fn site_at(
+    to: &[String],
+    known: &Listing,
+    own: &Servers,
+) -> Result<(String, Vec<String>), StartError> {
     let there = order(&Servers { addresses: to.into(), tls: own.tls.clone() }, &Order::List)?;
     let is_other = |name: &String| {
         there.own.chat == known.own.chat
@@ -56,14 +60,15 @@ pub(crate) fn site_at(to: &[String], known: &Listing, own: &Servers) -> Result<S
             && known.status.as_ref().is_some_and(|status| status.name != *name)
     };
     let name = there.status.map(|status| status.name).filter(is_other);
-    name.ok_or_else(|| StartError::Other("it is no other site that this site knows".into()))
+    name.map(|name| (name, there.own.addresses))
+        .ok_or_else(|| StartError::Other("it is no other site that this site knows".into()))
 }
 
 /// The name of the site that would resume, and what is known of all sites. `None` if there is nothing to resume.
 fn find_site(to: &[String], servers: &Servers) -> Result<Option<(String, Listing)>, StartError> {
     let mut listing = order(servers, &Order::List)?;
     if !to.is_empty()
-        && let Ok(name) = site_at(to, &listing, servers)
+        && let Ok((name, _)) = site_at(to, &listing, servers)
         && let Some((_, addresses)) = listing.survey.sites.get_mut(&name)
     {
         *addresses = to.into();
