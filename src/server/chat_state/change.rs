@@ -249,12 +249,13 @@ pub(super) fn with_index(entry: Message, index: crate::domain::Index) -> Message
 #[derive(Clone)]
 pub(crate) struct Decoded {
     entry: Entry,
-    change: Arc<Change>,
+    /// `None` for a CHAT, the most frequent entry, which so needs no allocation.
+    change: Option<Arc<Change>>,
 }
 
 impl Decoded {
     pub(crate) fn change(&self) -> &Change {
-        &self.change
+        self.change.as_deref().unwrap_or(&Change::Chat)
     }
 
     /// The same change, as the entry at `seq` with this `timestamp`.
@@ -273,7 +274,8 @@ impl Decoded {
 
 impl From<Entry> for Decoded {
     fn from(entry: Entry) -> Self {
-        Self { change: Change::of(&entry).into(), entry }
+        let change = (entry.kind() != Kind::Chat).then(|| Change::of(&entry).into());
+        Self { entry, change }
     }
 }
 
