@@ -1,5 +1,6 @@
 """`make chat`: three servers on this machine, and a way in for the first admin."""
 
+import json
 import os
 import re
 import signal
@@ -57,7 +58,9 @@ class MakeChat(unittest.TestCase):
         with socket.create_connection((server.ip, server.port)) as connection:
             login = f'{{"password": "{code}", "new_password": "a long enough phrase"}}'
             connection.sendall(f'{{"type": "CLIENT_JOIN", "message_id": "1", "sender_id": "admin", "content": {login}}}\n'.encode())
-            self.assertNotIn(b"ERROR", connection.makefile("rb").readline())
+            # Heartbeats may precede the answer.
+            answer = next(line for line in map(json.loads, connection.makefile("rb")) if line.get("message_id") == "1")
+            self.assertEqual(answer["type"], "ACK", answer)
         with Client(server, "admin", "a long enough phrase") as admin:
             admin.say("kept")
 
