@@ -176,17 +176,13 @@ fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
         && lines.len() > 1
     {
         let cells = lines[1..].iter().flat_map(|row| columns.iter().zip(row.split(',')));
-        return Ok(cells
-            .filter_map(|(field, cell)| Some(((*field)?, unquoted(cell, None))))
-            .collect());
+        return Ok(cells.filter_map(|(field, cell)| Some(((*field)?, unquoted(cell)))).collect());
     }
     for line in profile(&lines)?.iter().filter(|line| !line.starts_with(['#', ';'])) {
         let pairs = [line.split_once('='), line.split_once(": ")].into_iter().flatten();
-        // PowerShell has `$Env:NAME="…"`.
-        let escape = if line.starts_with('$') { '`' } else { '\\' };
         let pair = pairs
             .min_by_key(|(label, _)| label.len())
-            .map(|(label, value)| (field_of(label), unquoted(value, Some(escape))));
+            .map(|(label, value)| (field_of(label), unquoted(value)));
         if let Some((Some(field), value)) =
             pair.filter(|(_, value)| !value.trim_matches('=').is_empty())
         {
@@ -217,12 +213,12 @@ fn profile<'a>(lines: &'a [&'a str]) -> Result<&'a [&'a str], String> {
     Ok(rest.split(is_head).next().unwrap_or_default())
 }
 
-/// `value` without its quotes and a comment after it. Between double quotes, `escape` works as in a shell.
-fn unquoted(value: &str, escape: Option<char>) -> String {
+/// `value` without its quotes and a comment after it. A backslash stays, because existing files may rely on that.
+fn unquoted(value: &str) -> String {
     let value = value.trim();
     let quoted = ['"', '\''].into_iter().find_map(|quote| {
         let rest = value.strip_prefix(quote)?;
-        let whole = up_to_quote(rest, quote, escape.filter(|_| quote == '"'));
+        let whole = up_to_quote(rest, quote);
         whole.or_else(|| Some(rest.rsplit_once(quote)?.0.into()))
     });
     quoted.unwrap_or_else(|| {
@@ -231,7 +227,7 @@ fn unquoted(value: &str, escape: Option<char>) -> String {
 }
 
 /// `text` up to the first `quote` that only a comment follows.
-fn up_to_quote(text: &str, quote: char, escape: Option<char>) -> Option<String> {
+fn up_to_quote(text: &str, quote: char) -> Option<String> {
     let (mut chars, mut value) = (text.chars(), String::new());
     loop {
         let next = chars.next()?;
@@ -241,8 +237,7 @@ fn up_to_quote(text: &str, quote: char, escape: Option<char>) -> Option<String> 
         if next == quote && (rest.is_empty() || is_comment()) {
             return Some(value);
         }
-        let escapes = Some(next) == escape && chars.as_str().starts_with([next, quote, '$', '`']);
-        value.push(if escapes { chars.next()? } else { next });
+        value.push(next);
     }
 }
 
@@ -292,13 +287,12 @@ mod tests {
     }
 
     #[test]
-    fn quotes_are_read_as_a_shell_reads_them() {
+    fn a_comment_after_quotes_is_dropped_and_backslashes_stay() {
         for (line, password) in [
             (r#"SMTP_PASSWORD="abc" # from "vault""#, "abc"),
             ("PASSWORD='a # b' # Ann's", "a # b"),
-            (r#"PASSWORD="a\$b\" # \\c\d""#, r#"a$b" # \c\d"#),
+            (r#"PASSWORD="a\$b\\c""#, r"a\$b\\c"),
             (r"PASSWORD='a\$b'", r"a\$b"),
-            (r#"$Env:PASSWORD="a\\`$b""#, r"a\\$b"),
             (r#"PASSWORD="a"b""#, r#"a"b"#),
         ] {
             assert_eq!(secret(line).as_deref(), Ok(password), "{line}");
