@@ -162,6 +162,10 @@ pub fn values(data: &[u8]) {
     if let Ok(name) = crate::cli::certificates::domain(&text) {
         assert_eq!(crate::cli::certificates::domain(&name), Ok(name));
     }
+    if let Some(Ok(panel)) = crate::domain::content::controls::Panel::sent_in(&text) {
+        let again = crate::domain::content::controls::with_panel(&text, Some(&panel));
+        assert!(crate::domain::ChatText::parse(&again).panel().is_some());
+    }
     if let Ok(reference) = text.parse::<crate::domain::content::quotation::Reference>() {
         assert_eq!(reference.to_string().parse(), Ok(reference));
     }
@@ -279,6 +283,12 @@ pub fn slack(data: &[u8]) {
     assert!(crate::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
     let message = input::json::parse(data, usize::MAX).unwrap_or_default();
     crate::slack_text::markdown(&message, &());
+    #[cfg(feature = "slack")]
+    crate::slack_text::bot_message::BotMessage::of(
+        &message,
+        &crate::slack_text::Imported::new(),
+        true,
+    );
     crate::slack_text::of_webhook(&message, &crate::slack_text::Imported::new());
 }
 

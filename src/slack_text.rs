@@ -7,11 +7,17 @@
 //! ```
 //!
 //! Nothing is refused: a missing field, `null` or a value of another type counts as empty. Buttons and menus are left out, unless they are
-//! links. Plain text gets backslashes where we would read markup in it.
+//! links or belong to a `bot_message`. Plain text gets backslashes where we would read markup in it.
 
+#[cfg(feature = "slack")]
+pub(crate) mod bot_message;
 mod colour;
+#[cfg(feature = "slack")]
+mod controls;
 mod emoji;
 mod mrkdwn;
+#[cfg(feature = "slack")]
+mod reported_emoji;
 mod rich_text;
 mod webhook;
 
@@ -19,11 +25,11 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-#[cfg(feature = "slack")]
-pub(crate) use self::emoji::slack_name;
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};
+#[cfg(feature = "slack")]
+pub(crate) use self::reported_emoji::{slack_name, with_names};
 pub(crate) use self::webhook::{Imported, SlackId, of_webhook};
 
 /// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
@@ -48,6 +54,11 @@ pub(crate) trait Names {
     /// Whether a bare `@name` is a mention, as it is unless a webhook says `link_names: 0`.
     fn links_names(&self) -> bool {
         true
+    }
+
+    /// Whether a bare `@name` in a block's `mrkdwn` is a mention in any case.
+    fn links_names_in_blocks(&self) -> bool {
+        false
     }
 
     /// What ends a mention that was given by its id. An import needs nothing, since it notifies nobody.
@@ -116,6 +127,7 @@ fn text(object: &Value, names: &dyn Names) -> String {
         _ if names.is_markdown() => return string(text).into(),
         "plain_text" | "raw_text" => Markup::Plain,
         _ if object["verbatim"] == true => Markup::Verbatim,
+        "mrkdwn" if names.links_names_in_blocks() => Markup::Linked,
         _ => Markup::All,
     };
     mrkdwn::convert(&string(text), markup, names)

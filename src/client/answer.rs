@@ -80,7 +80,10 @@ impl ClientEvent {
             Kind::Typing => {
                 Notice::Typing { room: msg.room_id.clone(), name: msg.sender_id.clone() }
             }
-            Kind::Command if let Ok(CommandStep::Reply { text, .. }) = msg.content.parse() => {
+            Kind::Command
+                if let Ok(CommandStep::Reply { text, .. }) = msg.content.parse()
+                    && !text.is_empty() =>
+            {
                 Notice::CommandReply { bot: msg.sender_id.clone(), text }
             }
             Kind::Rooms => Notice::RoomsChanged,

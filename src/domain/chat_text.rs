@@ -58,6 +58,8 @@ impl<'a> ChatText<'a> {
     pub(crate) const IN_ROOM: &'static str = "+roundtable/in-room";
     /// The tag of a reminder.
     pub(crate) const REMINDER: &'static str = "+roundtable/reminder";
+    /// Begins the tag with the [controls](crate::domain::content::controls) of a new message. Readers do not get this tag.
+    pub(crate) const PANEL: &'static str = "+roundtable/panel=";
 
     /// A text of this kind, without tags.
     pub fn new(kind: TextKind, text: &'a str) -> Self {
@@ -93,11 +95,23 @@ impl<'a> ChatText<'a> {
         known.unwrap_or(Self::new(TextKind::Words, text))
     }
 
+    /// The value of the tag [`PANEL`](Self::PANEL).
+    pub(crate) fn panel(&self) -> Option<&'a str> {
+        self.tags.split(';').find_map(|tag| tag.strip_prefix(Self::PANEL))
+    }
+
     /// The valid tags that a client may pass on to others: name and escaped value.
     pub fn client_tags(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let is_valid = |text: &str| !text.chars().any(|c| c == ' ' || c.is_control());
-        let tags = Some(self.tags).filter(|tags| tags.len() <= TAGS_BYTES_MAX).unwrap_or_default();
-        let tags = tags.split(';').filter(move |tag| tag.starts_with('+') && is_valid(tag));
+        let is_passed_on = |tag: &&str| !tag.starts_with(Self::PANEL);
+        let bytes =
+            || self.tags.split(';').filter(is_passed_on).map(|tag| tag.len() + 1).sum::<usize>();
+        let fits = self.tags.len() <= TAGS_BYTES_MAX || bytes() <= TAGS_BYTES_MAX + 1;
+        let tags = if fits { self.tags } else { "" };
+        let tags = tags
+            .split(';')
+            .filter(is_passed_on)
+            .filter(move |tag| tag.starts_with('+') && is_valid(tag));
         tags.take(TAGS_MAX).map(|tag| tag.split_once('=').unwrap_or((tag, "")))
     }
 

@@ -24,6 +24,8 @@ pub(crate) mod bots;
 pub(crate) mod certificate;
 mod chat_store;
 mod cluster;
+#[cfg_attr(not(feature = "slack"), allow(dead_code))]
+pub(crate) mod controls;
 mod election;
 pub(crate) mod enrolment;
 mod file;

@@ -39,6 +39,7 @@ use crate::slack_text::{Imported, SlackId};
 mod bot;
 mod call;
 mod commands;
+mod controls;
 mod error;
 mod events;
 mod feed;
@@ -88,6 +89,10 @@ pub(crate) trait Server {
 
     /// The names that an import has given to those of `ids` that it has met.
     fn imported(&self, ids: BTreeSet<SlackId>) -> Imported;
+
+    /// The room that `#typed` means in a text for `reader`, who may read that room.
+    #[cfg(feature = "slack")]
+    fn room_named(&self, reader: &str, typed: &str) -> Option<String>;
 
     /// The id that an imported user or room had at Slack.
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String>;

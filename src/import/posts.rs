@@ -129,6 +129,7 @@ impl Sender<'_> {
             let of_first_part = post.references.as_ref().filter(|_| part == 0);
             let message = ImportedPost {
                 quote: of_first_part.and_then(|references| self.quote_of(references)),
+                panel: post.panel.clone().filter(|_| part == 0 && self.takes_references()),
                 files,
                 pinned: part == 0 && post.is_pinned && self.may_pin(number),
                 in_room: post.is_in_room && self.takes_pins(),

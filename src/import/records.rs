@@ -15,6 +15,7 @@ use std::io::Read;
 use serde::{Deserialize, Serialize};
 
 use crate::domain::content::archive::ArchivedReferences;
+use crate::domain::content::controls::Panel;
 use crate::domain::content::home::Groups;
 use crate::domain::content::import::RoomRights;
 use crate::domain::content::timer::Timer;
@@ -186,6 +187,7 @@ pub(crate) struct Post {
     pub(crate) attachments: Vec<Attachment>,
     /// `None` unless the export is an archive of Roundtable. Only there does a link name a message of the export.
     pub(crate) references: Option<ArchivedReferences>,
+    pub(crate) panel: Option<Box<Panel>>,
 }
 
 /// One person's reaction to a message.

@@ -21,10 +21,10 @@ impl Sender<'_> {
         Some((planned, id.and_then(|id| self.sorted.key_of(room, &id.to_string()))))
     }
 
-    /// Whether all servers take references. If not, this reports one as lost.
-    fn takes_references(&mut self) -> bool {
+    /// Whether all servers take references and controls. If not, this reports one as lost.
+    pub(super) fn takes_references(&mut self) -> bool {
         if self.plan.rules < V0_7 {
-            let what = "quotations and new numbers in links, which need version 0.7 on all servers";
+            let what = "quotations, buttons and new numbers in links, which need version 0.7 on all servers";
             self.plan.report.left_out.add(what, "");
         }
         self.plan.rules >= V0_7

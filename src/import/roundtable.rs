@@ -210,6 +210,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         reactions: reactions.collect(),
         attachments,
         references: Some(line.references),
+        panel: line.panel,
     };
     sink.post(post).map_err(Fault::Other)
 }

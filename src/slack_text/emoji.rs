@@ -10,7 +10,7 @@ use emojis::{Emoji, Group, SkinTone};
 use crate::domain::emoji::{NAME_BYTES_MAX, may_follow};
 
 /// The tones `skin-tone-2` to `skin-tone-6` of Slack, and how a name of Mattermost ends with them.
-const TONES: [(SkinTone, &str); 5] = [
+pub(super) const TONES: [(SkinTone, &str); 5] = [
     (SkinTone::Light, "_light_skin_tone"),
     (SkinTone::MediumLight, "_medium_light_skin_tone"),
     (SkinTone::Medium, "_medium_skin_tone"),
@@ -19,7 +19,7 @@ const TONES: [(SkinTone, &str); 5] = [
 ];
 
 /// The names that GitHub lacks, or gives another emoji.
-static OTHERS: LazyLock<BTreeMap<String, &Emoji>> = LazyLock::new(|| {
+pub(super) static OTHERS: LazyLock<BTreeMap<String, &Emoji>> = LazyLock::new(|| {
     let listed = include_str!("emoji_names.txt").lines().filter_map(|line| {
         let (name, emoji) = line.split_once(' ')?;
         Some((name.into(), emojis::get(emoji)?))
@@ -58,37 +58,6 @@ pub(crate) fn emoji(name: &str) -> Option<&'static str> {
 pub(crate) fn names_of(emoji: &'static Emoji) -> Vec<&'static str> {
     let others = OTHERS.iter().filter(|(_, it)| **it == emoji).map(|(name, _)| name.as_str());
     emoji.shortcodes().filter(|name| !OTHERS.contains_key(*name)).chain(others).collect()
-}
-
-/// The beginnings of those [`OTHERS`] that Slack accepts, but does not report.
-#[cfg(feature = "slack")]
-const SECOND_NAMES: [&str; 9] = [
-    "face_with_finger",
-    "grinning_face_with",
-    "hand_with_index",
-    "reversed_hand",
-    "shocked_face",
-    "simple_smile",
-    "sun_",
-    "thumbsup",
-    "tornado_",
-];
-
-/// The name under which Slack reports the reaction `emoji`, such as `+1::skin-tone-3`.
-#[cfg(feature = "slack")]
-pub(crate) fn slack_name(emoji: &str) -> String {
-    let Some(toned) = emojis::get(emoji) else { return emoji.trim_matches(':').into() };
-    let plain = toned.with_skin_tone(SkinTone::Default).unwrap_or(toned);
-    let names = OTHERS.iter().filter(|(_, other)| **other == plain).map(|(name, _)| name.as_str());
-    let of_slack = names
-        .filter(|name| !SECOND_NAMES.iter().any(|start| name.starts_with(start)))
-        .min_by_key(|name| name.len());
-    let name =
-        of_slack.or(plain.shortcode()).map_or_else(|| plain.name().replace(' ', "_"), String::from);
-    match TONES.iter().position(|(tone, _)| Some(*tone) == toned.skin_tone()) {
-        Some(tone) => format!("{name}::skin-tone-{}", tone + 2),
-        None => name,
-    }
 }
 
 /// The emoji that `text` begins with, as in `:+1::skin-tone-3:`, and its bytes. It follows `before`.

@@ -15,8 +15,10 @@ pub(super) enum Markup {
     References,
     /// `*` and `~`.
     Verbatim,
-    /// A bare `@name` is a mention.
+    /// A bare `@name` is a mention, if the message links names.
     All,
+    /// A bare `@name` is always a mention.
+    Linked,
 }
 
 /// `text` as Markdown.
@@ -28,7 +30,7 @@ pub(super) fn convert(text: &str, markup: Markup, names: &dyn Names) -> String {
         let taken = match character {
             '`' if markup > Markup::Plain => writer.code(rest),
             '<' if markup >= Markup::References => writer.reference(rest),
-            '@' | '＠' if markup < Markup::All || !names.links_names() => {
+            '@' | '＠' if markup < Markup::All || markup == Markup::All && !names.links_names() => {
                 Some(writer.push(&names.plain(&character.to_string()), character.len_utf8()))
             }
             '&' => entity(rest).map(|(character, bytes)| writer.push(character, bytes)),
@@ -222,7 +224,7 @@ fn entity(text: &str) -> Option<(&'static str, usize)> {
     entities.find(|(name, _)| text.starts_with(name)).map(|(name, shown)| (shown, name.len()))
 }
 
-fn unescaped(text: &str) -> String {
+pub(super) fn unescaped(text: &str) -> String {
     text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 

@@ -21,10 +21,11 @@ const END_MARK: char = '\u{fdd1}';
 /// The most ids of one message that are looked up.
 const IDS_MAX: usize = 500;
 
-/// The id of a person or a channel at Slack.
+/// The id of a person, a group or a channel at Slack.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SlackId {
     User(String),
+    Group(String),
     /// In a text, where it must not reveal the name of a private room.
     Room(String),
     /// A channel that a request is about. The server then checks the right to it.
@@ -39,6 +40,7 @@ struct Webhook<'a> {
     /// The ids that `imported` lacks.
     unknown: RefCell<BTreeSet<SlackId>>,
     links_names: bool,
+    links_names_in_blocks: bool,
 }
 
 impl Webhook<'_> {
@@ -60,6 +62,14 @@ impl Names for Webhook<'_> {
         self.name_of(SlackId::Room(id.into()))
     }
 
+    fn group(&self, id: &str) -> Option<&str> {
+        self.name_of(SlackId::Group(id.into()))
+    }
+
+    fn links_names_in_blocks(&self) -> bool {
+        self.links_names_in_blocks
+    }
+
     fn links_names(&self) -> bool {
         self.links_names
     }
@@ -75,8 +85,18 @@ impl Names for Webhook<'_> {
 
 /// The [`markdown`] of `payload`, and the ids in it that `imported` lacks.
 pub(crate) fn of_webhook(payload: &Value, imported: &Imported) -> (String, BTreeSet<SlackId>) {
+    convert(payload, imported, false)
+}
+
+/// The same, with a choice of [`Names::links_names_in_blocks`].
+pub(super) fn convert(
+    payload: &Value,
+    imported: &Imported,
+    links_names_in_blocks: bool,
+) -> (String, BTreeSet<SlackId>) {
     let links_names = !matches!(&*string(&payload["link_names"]), "0" | "false");
-    let names = Webhook { imported, unknown: RefCell::default(), links_names };
+    let names =
+        Webhook { imported, unknown: RefCell::default(), links_names, links_names_in_blocks };
     // With U+0001 a text could pose as an invitation, or name a file.
     let marked = markdown(payload, &names).replace(['\0', '\u{1}'], "");
     (escape_marked(marked.replace(END_MARK, &exact::END.to_string())), names.unknown.take())

@@ -132,6 +132,7 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "EventsRequest" => rewrite::<content::bots::EventsRequest>(content),
         "EventPage" => rewrite::<content::bots::EventPage>(content),
         "Delivered" => rewrite::<content::bots::Delivered>(content),
+        "Revision" => rewrite::<content::controls::Revision>(content),
         "CommandStep" => rewrite::<content::bots::CommandStep>(content),
         "MomentRequest" => rewrite::<content::bots::MomentRequest>(content),
         "Visits" => rewrite::<content::Visits>(content),

@@ -11,6 +11,7 @@ from slack_bolt import App
 from slack_bolt.adapter.socket_mode import SocketModeHandler
 
 from tests.bots.team import CHAT, TeamCase
+from tests.harness.bots import click
 from tests.harness.browser import DIRECT
 from tests.harness.servers import ROOT, listens, until
 
@@ -30,7 +31,7 @@ class Bolt(TeamCase):
     def test_the_bot_of_the_manual(self):
         bot, mika = self.bot("manual"), self.mika("hall")
         [program] = re.findall(r"```python\n(.*?) *```", (ROOT / "docs/use/bots.md").read_text(), re.DOTALL)
-        env = {**os.environ, "SERVER": f"https://{CHAT}", "TOKEN": bot.token, "SSL_CERT_FILE": str(self.authority)}
+        env = {**os.environ, "SLACK_API_URL": f"https://{CHAT}/api/", "SLACK_BOT_TOKEN": bot.token, "SSL_CERT_FILE": str(self.authority)}
         self.start(sys.executable, "-c", textwrap.dedent(program), env=env)
         mika.ask("TEAM", content={"kind": "command", "name": "deploy", "bot": "manual"})
         mika.ask("INVITE", room_id="hall", content={"user": "manual"})
@@ -74,6 +75,42 @@ class Bolt(TeamCase):
         mika.ask("TEAM", content={"kind": "command", "name": "build", "bot": "helper"})
         mika.ask("COMMAND", room_id="ops", content={"kind": "run", "name": "build", "text": "main"})
         until("both replies have come", lambda: "building" in mika.heard() and mika.command_replies == ["**main** is built"])
+
+    def test_a_bot_greets_with_a_button_and_changes_its_message(self):
+        bot, mika = self.bot("greeter"), self.mika("door", server=self.servers[2])
+        app, label = App(client=self.slack(bot)), {"type": "plain_text", "text": "Tea :tea:"}
+        button = {"type": "button", "action_id": "order", "text": label, "value": "green"}
+        menu = {"type": "static_select", "action_id": "size", "options": [{"text": label, "value": "pot"}]}
+
+        @app.event("member_joined_channel")
+        def greet(event, say):
+            say(text="Tea?", blocks=[{"type": "section", "block_id": "b", "text": {"type": "mrkdwn", "text": f"<@{event['user']}>"}, "accessory": button}])
+
+        @app.action("order")
+        def order(ack, body, action, client, respond):
+            ack()
+            respond(f"{action['value']} {action['text']['text']}", replace_original=False)
+            client.chat_update(channel=body["channel"]["id"], ts=body["message"]["ts"], text="Size?", blocks=[body["message"]["blocks"][0] | {"accessory": menu}])
+
+        @app.action("size")
+        def size(ack, action, respond):
+            ack()
+            blocks = [{"type": "actions", "block_id": "b", "elements": [button | {"action_id": "close"}]}]
+            respond(action["selected_option"]["value"], blocks=blocks, replace_original=True)
+
+        @app.action("close")
+        def close(ack, respond):
+            ack()
+            respond(delete_original=True)
+
+        app.event("message")(lambda: None)
+        self.connect(app, bot)
+        mika.ask("INVITE", room_id="door", content={"user": "greeter"})
+        for text, control, value in [("@greeter\n[Tea 🍵]", "order", "green"), ("@greeter\n[Choose: Tea 🍵]", "size", "pot"), ("pot\n[Tea 🍵]", "close", "green")]:
+            until(f"the message is {text}", lambda text=text: bot.texts(self.servers[0], "door") == [text])
+            click(mika, "door", bot.ask(self.servers[0], "GET", "rooms/door/messages")[1]["messages"][0]["id"], control, value, "b")
+        until("the message is deleted", lambda: not bot.texts(self.servers[0], "door"))
+        self.assertEqual(mika.command_replies, ["green Tea 🍵"])
 
     def test_no_mention_is_missed_when_the_server_of_the_bot_is_killed(self):
         bot, seen = self.bot("listener"), {}

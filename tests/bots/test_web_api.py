@@ -11,7 +11,7 @@ from slack_sdk.errors import SlackApiError
 
 from tests.bots.team import CHAT, TeamCase, error_of
 from tests.harness import exports
-from tests.harness.servers import ROOT
+from tests.harness.servers import ROOT, until
 
 
 def texts(pages):
@@ -53,7 +53,7 @@ class WebApi(TeamCase):
         self.assertEqual(error_of(slack.conversations_history, channel="G1"), "channel_not_found")
         mika.ask("INVITE", room_id="plans", content={"user": "keeper"})
         sent = slack.chat_postMessage(channel="G1", text="<@U2>, see <#C1>")
-        self.assertEqual((sent["channel"], sent["message"]["text"]), ("G1", "<@U2>, see #general"))
+        self.assertEqual((sent["channel"], sent["message"]["text"]), ("G1", "<@U2>, see <#C1|general>"))
         lunch = slack.conversations_history(channel="C1")["messages"][-1]
         self.assertEqual((lunch["user"], lunch["text"], lunch["reactions"][0]["users"]), ("U2", "*Lunch* at noon, <@U1>?", ["U1"]))
         self.assertEqual(slack.users_info(user="U2")["user"]["name"], "bob")
@@ -100,6 +100,59 @@ class WebApi(TeamCase):
             list(pool.map(lambda _: slack.chat_postMessage(channel="yard", text="x" * 400_000), range(4)))
         refusal = raised.exception.response
         self.assertEqual((refusal.status_code, refusal["error"], "Retry-After" in refusal.headers), (429, "ratelimited", True))
+
+    def test_the_small_methods(self):
+        slack, mika, other = self.slack(self.bot("host")), self.mika("porch"), self.slack(self.bot("visitor")).auth_test()
+        mika.ask("CREATE", room_id="cellar")
+        mika.say("🌮 in #porch, not #cellar", "porch")
+        channel = slack.conversations_join(channel="#porch")["channel"]["id"]
+        [said] = slack.conversations_history(channel=f"#{channel}")["messages"]
+        self.assertEqual(said["text"], f":taco: in <#{channel}|porch>, not #cellar")
+        self.assertRegex(slack.chat_getPermalink(channel=channel, message_ts=said["ts"])["permalink"], rf"^https://{CHAT}/#porch/\d+$")
+        mika.ask("INVITE", room_id="porch", content={"user": slack.bots_info(bot=other["bot_id"])["bot"]["name"]})
+        self.assertEqual(slack.conversations_setTopic(channel=channel, topic="tea")["channel"]["topic"]["value"], "tea")
+        slack.conversations_leave(channel=channel)
+        members = {member for page in slack.conversations_members(channel=channel, limit=1) for member in page["members"]}
+        self.assertEqual(members - {said["user"]}, {other["user_id"]})
+        for method in [slack.conversations_members, slack.conversations_join]:
+            self.assertEqual(error_of(method, channel="cellar"), "channel_not_found")
+
+        self.assertEqual(error_of(slack.chat_postEphemeral, channel="cellar", user=said["user"], text="a"), "channel_not_found")
+        mika.ask("INVITE", room_id="cellar", content={"user": "host"})
+        self.assertEqual(error_of(slack.chat_postEphemeral, channel="cellar", user=other["user_id"], text="a"), "user_not_in_channel")
+        blocks = [{"type": "actions", "elements": [{"type": "button", "text": {"type": "plain_text", "text": "Go"}}]}]
+        self.assertEqual(slack.chat_postEphemeral(channel=channel, user=said["user"], text="psst", blocks=blocks)["warning"], "unavailable_button")
+        until("it has come", lambda: mika.heard() and mika.command_replies == ["psst\n[Go: button not available]"])
+
+    def test_a_quotation_is_a_shared_message_within_the_rights_of_the_bot(self):
+        slack, mika = self.slack(self.bot("reader")), self.mika("desk")
+        mika.ask("CREATE", room_id="safe")
+        mika.ask("JOIN_ROOM", room_id="safe")
+        for room, shown in [("desk", "mika: a &lt; b"), ("safe", "a message that you cannot read")]:
+            mika.say("a < b", room)
+            index = mika.ask("HISTORY", room_id=room, content={"since": 0})["content"]["messages"][-1]["seq"]
+            reference = mika.ask("QUOTATION", room_id=room, content={"message": index})["content"]["reference"]
+            mika.say(f"\x01TAGS +roundtable/quote={reference}\x01look", "desk")
+            self.assertEqual(slack.conversations_history(channel="desk")["messages"][0]["attachments"][0]["text"], shown)
+
+    def test_a_form_is_uploaded_and_shared_to_any_number_of_channels(self):
+        bot, mika, file = self.bot("courier"), self.mika("left", "right"), self.cluster.folder / "report.bin"
+        slack, size = self.slack(bot), file.write_bytes(bytes(range(256)) * 300)
+
+        def upload(length, *flags):
+            reserved = slack.files_getUploadURLExternal(filename=file.name, length=length)
+            curl = ["curl", "-sS", "--cacert", self.authority, "-F", "title=a", "-F", f"filename=@{file}", *flags, reserved["upload_url"]]
+            return subprocess.check_output(curl, text=True), [{"id": reserved["file_id"]}]
+
+        for length in [size - 1, size + 1]:
+            self.assertIn("length that was reserved", upload(length)[0])
+        for room in ["left", "right"]:
+            mika.say("made", room)
+        slack.files_completeUploadExternal(files=upload(size)[1])
+        slack.files_completeUploadExternal(files=upload(size, "-H", "Transfer-Encoding: chunked")[1], channels=["left", "right"])
+        for room in ["@courier", "left", "right"]:
+            [shared] = bot.ask(self.servers[1], "GET", f"rooms/{room}/messages")[1]["messages"][-1]["files"]
+            self.assertEqual(bot.ask(self.servers[1], "GET", f"files/{shared['id']}")[1], file.read_bytes())
 
     def test_a_generated_client_has_each_operation(self):
         description, folder = ROOT / "src/gateway/api/openapi.json", self.cluster.folder

@@ -55,6 +55,20 @@ class Bot:
         assert status == 201, answer
         return answer["id"]
 
+    def offer(self, to, room, text, controls, index=None):
+        """Posts a message with buttons or menus and returns its id, or puts it in the place of the message `index`."""
+        method, path = ("PATCH", f"messages/{index}") if index else ("POST", "messages")
+        status, answer = self.ask(to, method, f"rooms/{room}/{path}", json.dumps({"text": text, "controls": controls}), {"Content-Type": "application/json"})
+        assert status < 300, answer
+        return index or answer["id"]
+
+    def answer_click(self, to, events, reply=None):
+        """Answers the next click among `events`, and returns it."""
+        clicked = next(data for name, data, _ in events if name == "click")
+        status, answer = self.ask(to, "POST", f"commands/{clicked['id']}", reply)
+        assert status == 204, answer
+        return clicked
+
     def texts(self, to, room):
         """All texts of the room, read page by page."""
         texts, after = [], 0
@@ -68,6 +82,15 @@ class Bot:
         answer = self.begin(self.connect(server), "GET", "events" if rooms is None else f"events?rooms={rooms}", None, last_id and {"Last-Event-ID": last_id})
         assert answer.status == 200, answer.read()
         return events_of(answer)
+
+
+def click(client, room, index, control, value, group=""):
+    """Raises the refusal of a click, except that a slow machine has made the bot's answer late."""
+    try:
+        client.ask("COMMAND", room_id=room, content={"kind": "click", "index": index, "id": control, "group": group, "value": value})
+    except AssertionError as refusal:
+        if "has not answered in time" not in str(refusal):
+            raise
 
 
 def events_of(answer):

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::controls::Panel;
 use super::import::{Readers, RoomRights};
 use super::{Reaction, Role, Rule};
 use crate::domain::Index;
@@ -101,6 +102,8 @@ pub(crate) struct ArchivedMessage {
     pub(crate) reactions: Vec<Reaction>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<ArchivedFile>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) panel: Option<Box<Panel>>,
     #[serde(default, skip_serializing_if = "ArchivedReferences::is_empty")]
     pub(crate) references: ArchivedReferences,
 }

@@ -1,10 +1,12 @@
-//! Contents for bots: the events of their rooms, and slash commands.
+//! Contents for bots: the events of their rooms, slash commands and clicks.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use super::Update;
+use super::controls::{Click, Control};
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::{Index, Message, NodeId};
 
 /// The longest text of a command or of its private reply, in bytes.
@@ -56,6 +58,9 @@ pub(crate) struct Context {
     /// What the message quotes, as one line for this reader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quotation: Option<String>,
+    /// See [`Panel::source`](super::controls::Panel::source).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<String>,
 }
 
 /// EVENTS from a client.
@@ -67,6 +72,9 @@ pub(crate) struct EventsRequest {
     /// The rooms to read besides the conversations, each after its own index. Default: the account's rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rooms: Option<BTreeMap<String, Index>>,
+    /// Whether the client wants [`Happening::Joined`] for the account's rooms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) joins: bool,
 }
 
 /// EVENTS, the answer.
@@ -115,6 +123,8 @@ pub(crate) enum Happening {
     Deleted(Index),
     /// The entries up to here are no longer stored.
     Gap,
+    /// This user has become a member.
+    Joined(String),
 }
 
 /// DELIVERED. With an index: the account's bot has handled the events up to there. Without one: this session delivers them from now on.
@@ -169,10 +179,15 @@ pub(crate) enum CommandStep {
         #[serde(default)]
         text: String,
     },
+    /// From a person.
+    Click(Click),
     /// To one connection of the bot. Between servers it has the `servers` to try next.
     Invoked {
         id: String,
         text: String,
+        /// For a click. The text is then the value.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        control: Option<Box<Control>>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         servers: Option<Vec<NodeId>>,
     },
@@ -181,29 +196,66 @@ pub(crate) enum CommandStep {
         id: String,
         #[serde(default)]
         text: String,
+        /// Whether the person's client should remove the earlier replies with this id.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        replaces: bool,
     },
     /// Between servers: no connection of the bot takes commands.
     Unheard { id: String },
 }
 
-/// The parts of the id of one use of a command, such as `alice.deploy.ops.n1.1-cb0f.7`. Any server can route a reply by them.
+#[cfg(feature = "sites")]
+impl CommandStep {
+    /// The id of its [`Invocation`], which a person's request does not have yet.
+    pub(crate) fn id_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Invoked { id, .. } | Self::Reply { id, .. } | Self::Unheard { id } => Some(id),
+            Self::Run { .. } | Self::Click(_) => None,
+        }
+    }
+}
+
+/// What a bot replies to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trigger<'a> {
+    /// The slash command with this name.
+    Command(&'a str),
+    /// A click in the message with this index. In an id that is `=12`.
+    Click(Index),
+    /// The bot writes to the person unasked. In an id that is `=`.
+    Unasked,
+}
+
+/// The parts of the id of one command or click, such as `alice.deploy.ops.n1.1-cb0f.7`. Any server can route a reply by them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Invocation<'a> {
     pub(crate) user: &'a str,
-    pub(crate) name: &'a str,
+    pub(crate) trigger: Trigger<'a>,
     /// Where a public reply goes.
     pub(crate) room_id: &'a str,
+    pub(crate) unique: &'a str,
 }
 
 impl<'a> Invocation<'a> {
     pub(crate) fn parse(id: &'a str) -> Option<Self> {
-        let mut parts = id.split('.');
+        let mut parts = id.splitn(4, '.');
         let (user, name, room_id) = (parts.next()?, parts.next()?, parts.next()?);
-        parts.next().map(|_| Self { user, name, room_id })
+        let trigger = match name.strip_prefix('=') {
+            None => Trigger::Command(name),
+            Some("") => Trigger::Unasked,
+            Some(digits) => {
+                Trigger::Click(digits.parse().ok().filter(|index| *index < NUMBER_MAX)?)
+            }
+        };
+        Some(Self { user, trigger, room_id, unique: parts.next()? })
     }
 
-    /// The id that ends with `unique`.
-    pub(crate) fn id(self, unique: &str) -> String {
-        format!("{}.{}.{}.{unique}", self.user, self.name, self.room_id)
+    pub(crate) fn id(self) -> String {
+        let name = match self.trigger {
+            Trigger::Command(name) => name.into(),
+            Trigger::Click(index) => format!("={index}"),
+            Trigger::Unasked => "=".into(),
+        };
+        format!("{}.{name}.{}.{}", self.user, self.room_id, self.unique)
     }
 }

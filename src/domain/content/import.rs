@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::controls::Panel;
 use super::quotation::Reference;
 use super::{Reaction, Role, Rule, Upload, is_zero};
 use crate::domain::Index;
@@ -79,9 +80,9 @@ impl ImportItem {
         }
     }
 
-    /// Whether it has a quotation, which needs version 0.7.
-    pub(crate) fn is_quoting(&self) -> bool {
-        matches!(self, Self::Post(post) if post.quote.is_some())
+    /// Whether it has a quotation or controls, which need version 0.7.
+    pub(crate) fn needs_rules_0_7(&self) -> bool {
+        matches!(self, Self::Post(post) if post.quote.is_some() || post.panel.is_some())
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
@@ -245,6 +246,8 @@ pub(crate) struct ImportedPost {
     pub(crate) in_room: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quote: Option<Reference>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) panel: Option<Box<Panel>>,
 }
 
 /// The posts that a room has got: the first and the last key of each run without a gap.

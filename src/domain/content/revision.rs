@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::bots::Context;
+use super::controls::Control;
 use super::{SharedFile, is_zero};
 use crate::domain::Index;
 
@@ -66,6 +67,9 @@ pub struct Update {
     /// Its files.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<SharedFile>,
+    /// Its buttons and menus.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) controls: Vec<Control>,
     /// Whether it was deleted.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,

@@ -1,4 +1,4 @@
-//! The replies of a bot to a slash command.
+//! The replies of a bot to a slash command or a click.
 
 use serde::Deserialize;
 
@@ -6,6 +6,7 @@ use super::call::{Call, must_be_single};
 use super::messages::content;
 use super::{Answer, ApiError};
 use crate::domain::content::bots::{CommandStep, Invocation};
+use crate::domain::content::controls::{Panel, with_panel};
 use crate::domain::{Kind, Message};
 use crate::gateway::web::response::Response;
 use crate::input::json::{BODY_VALUES_MAX, parse};
@@ -18,6 +19,12 @@ pub(super) struct Reply {
     pub(super) text: String,
     /// Whether the text is a message in the room, and not for the person alone.
     pub(super) public: bool,
+    /// Whether the earlier private replies disappear.
+    #[serde(skip)]
+    pub(super) replaces: bool,
+    /// The controls of a public text.
+    #[serde(skip)]
+    pub(super) panel: Option<Box<Panel>>,
 }
 
 impl Reply {
@@ -25,7 +32,7 @@ impl Reply {
     pub(super) fn parse(body: &[u8], is_json: bool) -> Result<Self, ApiError> {
         let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
         if !is_json {
-            return Ok(Self { text: text.trim_end().into(), public: false });
+            return Ok(Self { text: text.trim_end().into(), ..Self::default() });
         }
         let value = parse(text.as_bytes(), BODY_VALUES_MAX)
             .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
@@ -40,10 +47,15 @@ impl Reply {
         let unknown = || ApiError::new("NOT_FOUND", "no command has this id");
         let room = Invocation::parse(id).ok_or_else(unknown)?.room_id;
         let text = if self.public { String::new() } else { self.text.clone() };
-        let step = Message::of(Kind::Command, "")
-            .with_content(&CommandStep::Reply { id: id.into(), text });
+        let step = Message::of(Kind::Command, "").with_content(&CommandStep::Reply {
+            id: id.into(),
+            text,
+            replaces: self.replaces,
+        });
         let chat = (self.public && !self.text.trim().is_empty()).then(|| Message {
-            content: content(&self.text, None, &[]).as_str().into(),
+            content: with_panel(&content(&self.text, None, &[]), self.panel.as_deref())
+                .as_str()
+                .into(),
             ..Message::of(Kind::Chat, "").in_room(room)
         });
         Ok([step].into_iter().chain(chat).collect())

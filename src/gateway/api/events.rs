@@ -18,11 +18,13 @@ use serde_json::{Value, json};
 
 use super::bot::Bot;
 use super::call::Call;
-use super::feed::Feed;
+use super::feed::{Command, Feed};
 use super::positions::Positions;
 use super::{Answer, ApiError, view};
 use crate::domain::content::Cause;
-use crate::domain::content::bots::{Event, EventPage, EventsRequest, Happening, Invocation};
+use crate::domain::content::bots::{
+    Event, EventPage, EventsRequest, Happening, Invocation, Trigger,
+};
 use crate::domain::ids::partners;
 use crate::domain::{Kind, Message};
 use crate::gateway::web::REQUEST_TIMEOUT;
@@ -56,6 +58,7 @@ fn meaning(Event { index, room_id: room, what }: &Event) -> (&'static str, Value
         Happening::Posted(msg, details) => return ("message", view::message(msg, Some(details))),
         Happening::Changed(msg, details) => (msg, details),
         Happening::Deleted(id) => return ("delete", json!({ "id": id, "room": room })),
+        Happening::Joined(user) => return ("member", json!({ "room": room, "user": user })),
         Happening::Gap => {
             let room = Some(room).filter(|room| partners(room).is_none());
             return ("gap", json!({ "room": room, "until": index }));
@@ -124,12 +127,25 @@ impl Stream<'_> {
             return Err(ApiError::new("NOT_ALLOWED", reason));
         }
         let rooms = self.has_list.then(|| self.positions.rooms.clone());
-        let page = feed.read(&EventsRequest { after: Some(self.positions.others), rooms })?;
+        let page =
+            feed.read(&EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
         let mut text = page.map(|page| self.events_of(page)).unwrap_or_default();
-        for (id, words) in feed.take_commands() {
-            let Some(Invocation { user, name, room_id }) = Invocation::parse(&id) else { continue };
-            let data = json!({ "id": id, "command": name, "text": words, "sender": user, "room": room_id });
-            text += &event("command", &data, &self.positions);
+        for Command { id, text: words, control } in feed.take_commands() {
+            let Some(Invocation { user, trigger, room_id, .. }) = Invocation::parse(&id) else {
+                continue;
+            };
+            let (name, mut data) = match (trigger, control) {
+                (Trigger::Command(name), _) => {
+                    ("command", json!({ "command": name, "text": words }))
+                }
+                (Trigger::Click(index), Some(control)) => (
+                    "click",
+                    json!({ "message": index, "control": control.id, "group": control.group, "value": words }),
+                ),
+                _ => continue,
+            };
+            (data["id"], data["sender"], data["room"]) = (json!(id), user.into(), room_id.into());
+            text += &event(name, &data, &self.positions);
         }
         if text.is_empty() && self.written_at.elapsed() >= BEAT_EVERY {
             text += ":\n\n";

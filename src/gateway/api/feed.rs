@@ -15,6 +15,7 @@ use super::ApiError;
 use super::bot::{Bot, Client, content_of, new_id};
 use crate::domain::content::Kick;
 use crate::domain::content::bots::{CommandStep, EventPage, EventsRequest};
+use crate::domain::content::controls::Control;
 use crate::domain::{Kind, Message};
 
 /// How long a read waits for the rest of a TLS record.
@@ -22,13 +23,20 @@ const READ_LIMIT: Duration = Duration::from_millis(1);
 /// The most commands that wait for the thread. Further ones are dropped, and their senders are told that the bot has not answered.
 const COMMANDS_MAX: usize = 100;
 
+/// A slash command, or a click. See [`CommandStep::Invoked`].
+#[derive(Debug)]
+pub(super) struct Command {
+    pub(super) id: String,
+    pub(super) text: String,
+    pub(super) control: Option<Box<Control>>,
+}
+
 /// What the server has sent without being asked.
 #[derive(Debug, Default)]
 pub(super) struct Pending {
     user: String,
     has_events: bool,
-    /// The id and the text of each slash command.
-    commands: Vec<(String, String)>,
+    commands: Vec<Command>,
     /// A joined room from which a moderator has removed the account.
     lost_room: Option<String>,
     /// Present while the thread waits. So the pipe never has more than one byte, and a write cannot block.
@@ -47,8 +55,8 @@ impl Pending {
             Kind::Chat | Kind::Update | Kind::Delete | Kind::Topic => self.has_events = true,
             Kind::Events if msg.message_id.is_empty() => self.has_events = true,
             Kind::Command if self.commands.len() < COMMANDS_MAX => {
-                if let Ok(CommandStep::Invoked { id, text, .. }) = msg.content.parse() {
-                    self.commands.push((id, text));
+                if let Ok(CommandStep::Invoked { id, text, control, .. }) = msg.content.parse() {
+                    self.commands.push(Command { id, text, control });
                 }
             }
             Kind::Kick if msg.content.parse().is_ok_and(|kick: Kick| *kick.user == self.user) => {
@@ -118,7 +126,7 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.with_news(|news| news.has_events = true);
     }
 
-    pub(super) fn take_commands(&mut self) -> Vec<(String, String)> {
+    pub(super) fn take_commands(&mut self) -> Vec<Command> {
         self.with_news(|news| std::mem::take(&mut news.commands))
     }
 

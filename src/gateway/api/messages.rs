@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_single, number_of};
-use super::mentions;
 use super::{Answer, ApiError, json};
-use crate::domain::content::{Deletion, Edit, React};
+use super::{controls, mentions};
+use crate::domain::content::controls::{Panel, Revision, with_panel};
+use crate::domain::content::{Deletion, React};
 use crate::domain::emoji::as_reaction;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Cause, ChatText, Index, Kind, Message};
@@ -21,6 +22,7 @@ pub(super) struct Draft {
     pub(super) text: String,
     pub(super) thread: Option<Index>,
     in_room: bool,
+    panel: Option<Box<Panel>>,
 }
 
 impl Draft {
@@ -30,7 +32,12 @@ impl Draft {
         let draft = if is_json {
             Self::of_json(&text)?
         } else {
-            Self { text: text.trim_end_matches('\n').into(), thread: None, in_room: false }
+            Self {
+                text: text.trim_end_matches('\n').into(),
+                thread: None,
+                in_room: false,
+                panel: None,
+            }
         };
         if draft.text.trim().is_empty() {
             Err(ApiError::invalid("the text is empty"))
@@ -49,11 +56,9 @@ impl Draft {
         let thread = thread.map(|it| number_of("thread", it.to_string().trim_end_matches(".0")));
         let in_room = body["in_room"].as_bool().or(body["in_room"].is_null().then_some(false));
         let in_room = in_room.ok_or_else(|| ApiError::invalid("in_room must be a boolean"))?;
-        Ok(Self {
-            text: mentions::exact(text, &body["mentions"]),
-            thread: thread.transpose()?,
-            in_room,
-        })
+        let mut text = mentions::exact(text, &body["mentions"]);
+        let panel = controls::panel_of(&body["controls"], &mut text)?;
+        Ok(Self { text, panel, thread: thread.transpose()?, in_room })
     }
 }
 
@@ -143,6 +148,7 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let room = bot.place(room)?;
     let thread = draft.thread.or(thread);
     let content = content(&draft.text, thread.map(|root| (root, draft.in_room)), &[]);
+    let content = with_panel(&content, draft.panel.as_deref());
     let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
     let index = bot.post(&room, &content, key)?;
     Ok(created(&mut bot, &room, index, &draft.text))
@@ -204,10 +210,11 @@ impl<'a> Change<'a> {
 
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
-    let (mut bot, Draft { text, .. }) = draft_of(call)?;
+    let (mut bot, Draft { text, panel, .. }) = draft_of(call)?;
     let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
-    let edit = Edit { index: number_of("id", id)?, text };
-    change.write(&mut bot, request.with_content(&edit), &edit.text, &edit.text)
+    let whole = with_panel(&text, panel.as_deref());
+    let edit = Revision { index: number_of("id", id)?, text, panel };
+    change.write(&mut bot, request.with_content(&edit), &whole, &edit.text)
 }
 
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {

@@ -1,9 +1,9 @@
-//! Slack's Web API and Socket Mode, so that a team's own Slack bots run unchanged. `docs/use/bots.md` lists what is supported.
+//! Slack's Web API and Socket Mode, for a team's own Slack bots. `docs/reference/slack-api.md` lists what is supported.
 //!
 //! ```text
 //!   POST /api/chat.postMessage           a method; its token is that of an account
 //!   GET  /api/slack/socket/TICKET        Socket Mode
-//!   POST /api/slack/response/TICKET      the `response_url` of a slash command
+//!   POST /api/slack/response/TICKET      the `response_url` of a slash command or a click
 //!   POST /api/slack/upload/files/…       the bytes of a file
 //! ```
 //!
@@ -12,18 +12,23 @@
 mod arguments;
 mod channels;
 mod chat;
+mod clicks;
 mod envelopes;
 mod failure;
 mod files;
+mod form;
 mod history;
 mod ids;
+mod members;
 mod mrkdwn;
+mod responses;
 mod socket;
 mod ticket;
 mod unsettled;
 mod users;
 mod view;
 
+use std::collections::BTreeSet;
 use std::io::Read;
 
 use serde_json::Value;
@@ -47,6 +52,22 @@ struct Method<'a, 'b> {
     bot: Bot<'a, 'b>,
     args: Arguments,
     ids: Ids<'a>,
+    /// A word for each part of the request that had no effect.
+    warnings: BTreeSet<String>,
+}
+
+impl Method<'_, '_> {
+    /// The answer of `handler`, with the warnings.
+    fn run(mut self, handler: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Value> {
+        let mut answer = handler(&mut self)?;
+        answer["ok"] = true.into();
+        if !self.warnings.is_empty() {
+            let warnings = Vec::from_iter(self.warnings);
+            answer["warning"] = warnings.join(",").into();
+            answer["response_metadata"]["warnings"] = warnings.into();
+        }
+        Ok(answer)
+    }
 }
 
 type Handler = fn(&mut Method) -> Outcome<Value>;
@@ -56,13 +77,20 @@ fn handler_of(method: &str) -> Option<Handler> {
         "auth.test" => users::identity,
         "team.info" => users::team,
         "users.info" => users::info,
+        "bots.info" => users::bot,
         "users.list" => users::list,
         "conversations.list" => channels::list,
         "conversations.info" => channels::info,
         "conversations.open" => channels::open,
+        "conversations.setTopic" => channels::set_topic,
+        "conversations.members" => members::list,
+        "conversations.join" => members::join,
+        "conversations.leave" => members::leave,
         "conversations.history" => history::of_channel,
         "conversations.replies" => history::of_thread,
         "chat.postMessage" => chat::post,
+        "chat.postEphemeral" => chat::post_ephemeral,
+        "chat.getPermalink" => chat::permalink,
         "chat.update" => chat::update,
         "chat.delete" => chat::delete,
         "reactions.add" => |method| chat::react(method, false),
@@ -80,15 +108,12 @@ pub(super) fn serve(call: &mut Call) -> Option<Answer> {
     let path = head.request.path.strip_prefix("/api/")?.trim_start_matches('/');
     let answer = match path.strip_prefix("slack/").and_then(|rest| rest.split_once('/')) {
         Some(("socket", ticket)) => socket::serve(call, ticket),
-        Some(("response", ticket)) => socket::respond(call, ticket),
+        Some(("response", ticket)) => responses::respond(call, ticket),
         Some(("upload", path)) => files::receive(call, path),
         _ if path == "v1" || path.contains('/') => return None,
         _ => {
             let response = match call_method(call, path) {
-                Ok(mut answer) => {
-                    answer["ok"] = true.into();
-                    json(200, &answer)
-                }
+                Ok(answer) => json(200, &answer),
                 Err(failure) => failure.to_response(200),
             };
             Ok(response.with_header("x-oauth-scopes", SCOPES).into())
@@ -127,7 +152,7 @@ fn call_method(call: &mut Call, name: &str) -> Outcome<Value> {
         (call.client.bot(token.ok_or_else(super::ApiError::invalid_token)?)?, args)
     };
     let ids = Ids::new(bot.client.server, &bot.name, base);
-    handler(&mut Method { bot, args, ids })
+    Method { bot, args, ids, warnings: BTreeSet::new() }.run(handler)
 }
 
 /// Parses `data` as each part of a request, for the fuzzer.
@@ -144,5 +169,11 @@ pub(super) fn play(data: &[u8]) {
         assert_eq!(ids::id_of('U', &name), text);
     }
     assert!(ticket::open(&text, 0, |_| vec![crate::domain::Token::new([0; 16]).id()]).is_none());
-    mrkdwn::of_markdown(&text, &crate::domain::content::bots::Context::default(), str::to_string);
+    mrkdwn::of_markdown(
+        &text,
+        &crate::domain::content::bots::Context::default(),
+        str::to_string,
+        |name| Some(name.into()),
+    );
+    form::play(data);
 }

@@ -44,6 +44,9 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
         "reactions": details.reactions,
         "files": files.collect::<Vec<_>>(),
     });
+    if !details.controls.is_empty() {
+        fields["controls"] = json!(details.controls);
+    }
     if let Some(quotation) = context.quotation {
         fields["quotation"] = quotation.into();
     }

@@ -56,6 +56,7 @@ pub(super) fn post(
         reactions: reactions(message, day, sink),
         attachments: Vec::new(),
         references: None,
+        panel: None,
         id,
     };
     // Until 2018 a message had one `file`. A comment names the file that it is about.

@@ -271,6 +271,7 @@ impl Archivist<'_> {
             pinned: details.pinned,
             edited_ms: details.edited_ms,
             reactions: details.reactions,
+            panel: details.panel,
             files: details.files.into_iter().map(file).collect(),
         }))
     }

@@ -27,13 +27,14 @@ use super::sites::SiteEntry;
 use super::upgrade::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7};
 use crate::domain::content::audit::Record;
 use crate::domain::content::bots::Delivered;
+use crate::domain::content::controls::Revision;
 use crate::domain::content::home::{CardChange, Mark, Pin, TeamChange};
 use crate::domain::content::import::{Import, ImportItem};
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::timer::TimerRequest;
 use crate::domain::content::{
-    Away, Create, Deletion, Edit, Entrance, FileNumber, FileSynced, Follow, Invite, Kick, Mode,
-    Naming, NewName, Presence, React, ReadMarker, ReadThread, Registration, TermStart, TopicChange,
+    Away, Create, Deletion, Entrance, FileNumber, FileSynced, Follow, Invite, Kick, Mode, Naming,
+    NewName, Presence, React, ReadMarker, ReadThread, Registration, TermStart, TopicChange,
 };
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Entry, Kind, Message};
@@ -44,7 +45,7 @@ pub(crate) enum Change {
     /// The text is the entry's content.
     Chat,
     Delete(Deletion),
-    Edit(Edit),
+    Edit(Revision),
     React(React),
     Pin(Pin),
     Forget(Forget),

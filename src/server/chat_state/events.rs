@@ -58,8 +58,11 @@ impl<'a> Overview<'a> {
                 Some(item) => self.happening(reader, room_id, item, after)?,
                 None => Some(Happening::Gap),
             };
-            if let Some(Happening::Posted(msg, _) | Happening::Changed(msg, _)) = &what {
+            if let Some(Happening::Posted(msg, details) | Happening::Changed(msg, details)) = &what
+            {
                 bytes += msg.content.text().len();
+                // A panel can be as large as a page.
+                bytes += if details.controls.is_empty() { 0 } else { PAGE_BYTES / 4 };
             }
             page.events.extend(what.map(|what| Event { index, room_id: room_id.clone(), what }));
             page.until = index;
@@ -73,6 +76,26 @@ impl<'a> Overview<'a> {
             page.until = self.0.applied();
         }
         Ok(EventPage { log_time: self.0.log_time_ms(), ..page })
+    }
+
+    /// Adds to `page` the members who have joined its rooms after the index `after`, but not before `reader`.
+    pub(crate) fn add_joins(self, reader: &str, after: Index, page: &mut EventPage) {
+        let joins = || self.0.rooms.joins.after(after);
+        let own: BTreeMap<_, _> = joins()
+            .filter(|join| join.user == reader)
+            .map(|join| (&join.room_id, join.index))
+            .collect();
+        let wanted = joins().filter(|join| {
+            (own.get(&join.room_id).copied().unwrap_or(0)..=page.until).contains(&join.index)
+                && page.rooms.contains_key(&join.room_id)
+                && self.0.rooms.member(&join.user, &join.room_id).is_some()
+        });
+        page.events.extend(wanted.map(|join| Event {
+            index: join.index,
+            room_id: join.room_id.clone(),
+            what: Happening::Joined(join.user.clone()),
+        }));
+        page.events.sort_by_key(|event| event.index);
     }
 
     /// What `item` means to a reader who has read up to `after`. A message that is deleted by now has no other event than that.
@@ -104,7 +127,8 @@ impl<'a> Overview<'a> {
     pub(crate) fn details_in_context(self, reader: &str, said: &Message) -> Read<Update> {
         let (messages, people) = (&self.0.messages, &self.0.people);
         let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
-        let details = messages.details(room_id, index)?.to_update();
+        let stored = messages.details(room_id, index)?;
+        let details = stored.to_update();
         let is_known = |user: &str| self.0.rights().may_know_user(reader, user);
         let display_names = RefCell::new(BTreeMap::new());
         let typed = each_mention(
@@ -131,6 +155,7 @@ impl<'a> Overview<'a> {
             groups,
             display_names: display_names.into_inner(),
             quotation: Quotations(self.0).summary_for(reader, said)?,
+            source: stored.panel.and_then(|panel| panel.source),
         };
         Ok(Update { context: Some(context.into()), ..details })
     }

@@ -38,6 +38,10 @@ impl Exporter<'_> {
             self.0.messages.visit_messages(room_id, since, |msg| {
                 if msg.seq < Some(until) && (is_partner || msg.sender_id == name) {
                     write(json!({ "message": as_shown(&msg) }));
+                    let read = || self.0.messages.details(room_id, msg.seq.unwrap_or_default());
+                    if let Some(panel) = self.0.messages.cache().patiently(read).unwrap_or_default().panel {
+                        write(json!({ "controls": { "room_id": room_id, "seq": msg.seq, "panel": panel } }));
+                    }
                 }
             });
             self.export_reactions(name, room_id, (since, until), &mut write);

@@ -306,6 +306,7 @@ impl Imports {
             edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
             reactions: post.reactions,
             quote: post.quote.map(Box::new),
+            panel: post.panel.filter(|panel| panel.check().is_ok()),
             imported: true,
             ..Details::default()
         };

@@ -45,7 +45,9 @@ impl Overview<'_> {
         match change {
             C::Chat => self.chat_uses(version, entry),
             C::Edit(edit) => {
-                is_keyed || is_0_4 && state.marks.changes_mentions(&state.people, edit)
+                is_keyed
+                    || is_0_4 && state.marks.changes_mentions(&state.people, edit)
+                    || is_0_7 && edit.panel.is_some()
             }
             C::Import(item) => import_uses(version, item),
             C::Register(login, factor) => {
@@ -67,7 +69,7 @@ impl Overview<'_> {
             C::Site(site) => {
                 is_0_4
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
-                    || is_0_7 && site.is_quoting()
+                    || is_0_7 && (site.is_quoting() || site.has_panel())
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
@@ -93,7 +95,9 @@ impl Overview<'_> {
         version == V0_4
             && (!people.accounts().is_empty() && has_new_mentions() || goes_to_room(chat))
             || version == V0_5 && people.mentions_by_display_name(chat)
-            || version == V0_7 && Reference::sent_in(content).is_some()
+            || version == V0_7
+                && (Reference::sent_in(content).is_some()
+                    || ChatText::parse(content).panel().is_some())
     }
 }
 
@@ -106,7 +110,7 @@ fn import_uses(version: RulesVersion, item: &ImportItem) -> bool {
     version == V0_4 && needs_upgrade()
         || version == V0_5
         || version == V0_6 && item.slack_id().is_some()
-        || version == V0_7 && item.is_quoting()
+        || version == V0_7 && item.needs_rules_0_7()
 }
 
 fn account_uses(version: RulesVersion, order: &AccountEntry, is_site: bool) -> bool {

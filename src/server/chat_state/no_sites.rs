@@ -91,6 +91,10 @@ impl SiteEntry {
         false
     }
 
+    pub(super) fn has_panel(&self) -> bool {
+        false
+    }
+
     pub(super) fn is_quoting(&self) -> bool {
         false
     }

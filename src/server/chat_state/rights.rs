@@ -69,7 +69,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Whether `user` is an account that may read the room or conversation `room_id`.
-    pub(super) fn is_reader(self, user: &str, room_id: &str) -> bool {
+    pub(crate) fn is_reader(self, user: &str, room_id: &str) -> bool {
         self.people.has_account(user)
             && self.reading(user, room_id).is_some()
             && (partners(room_id).is_none() || partner(room_id, user).is_some())

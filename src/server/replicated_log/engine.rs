@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::commands::account::operator_session;
-use super::commands::bot_command::Relay;
+use super::commands::bot_relay::Relay;
 use super::commands::{handler_of, must_all_run};
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
@@ -134,8 +134,7 @@ impl Engine for LogEngine {
                 Ok(true)
             }
             Kind::Command => {
-                let (waiting, listeners) = (&mut self.services.commands, &self.listeners);
-                Relay { waiting, listeners, core, step }.take(&msg.sender_id, parse(msg)?);
+                Relay { engine: self, core, step, bot: &msg.sender_id }.take(parse(msg)?);
                 Ok(true)
             }
             Kind::Heartbeat => {

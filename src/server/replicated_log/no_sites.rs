@@ -2,6 +2,7 @@
 
 use super::LogEngine;
 use super::commands::{Handler, PLAIN};
+use crate::domain::content::bots::CommandStep;
 use crate::domain::content::sites::SitesStatus;
 use crate::domain::{ClusterId, Index, Message};
 use crate::network::ConnId;
@@ -59,3 +60,5 @@ impl Epoch {
 
     pub(super) fn note_begun<L>(&self, _: &L) {}
 }
+
+pub(super) fn send_click(_: &mut LogEngine, _: (&str, &str), _: CommandStep, _: &Step) {}

@@ -101,6 +101,21 @@ impl Server for ApiLink<'_> {
         })
     }
 
+    #[cfg(feature = "slack")]
+    fn room_named(&self, reader: &str, typed: &str) -> Option<String> {
+        use crate::domain::content::resolve::Prefer;
+        self.shell.step_in_turn(self.conn, |node, _| {
+            let storage = &node.log_engine()?.storage;
+            let is_known = |room: &str| {
+                node.engine.has_room(&node.core, room)
+                    && storage.rights().is_notified(reader, room)
+                    && storage.rights().is_open_to(reader, room)
+            };
+            let mut rooms = storage.rooms.named(typed, Prefer::Title, is_known);
+            rooms.pop().filter(|_| rooms.is_empty())
+        })
+    }
+
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String> {
         self.shell.step_in_turn(self.conn, |node, _| {
             Overview(&node.log_engine()?.storage).id_at_slack(named, name)

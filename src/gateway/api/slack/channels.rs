@@ -1,4 +1,4 @@
-//! `conversations.list`, `conversations.info` and `conversations.open`.
+//! `conversations.list`, `conversations.info`, `conversations.open` and `conversations.setTopic`.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,11 @@ use super::failure::{Failure, Outcome};
 use super::ids::Ids;
 use super::mrkdwn::escaped;
 use crate::domain::content::membership::Listing;
-use crate::domain::content::{ListedRoom, RoomList};
+use crate::domain::content::{ListedRoom, RoomList, Topic, TopicChange};
 use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::{Kind, Message};
 use crate::gateway::api::bot::content_of;
+use crate::slack_text::with_names;
 
 /// The most partners of a conversation. With the bot, a group has 50 members.
 const PARTNERS_MAX: usize = 49;
@@ -31,11 +32,12 @@ fn is_archived(room: &ListedRoom) -> bool {
     room.writers.as_deref() == Some("nobody")
 }
 
-fn view(ids: &Ids, room: &ListedRoom, topic: &str) -> Value {
+fn view(ids: &Ids, room: &ListedRoom, topic: &Topic) -> Value {
     let id = ids.channel(&room.room_id);
     if let Some(other) = partner(&room.room_id, &ids.own) {
-        return json!({ "id": id, "is_im": true, "is_archived": false, "user": ids.user(other) });
+        return json!({ "id": id, "is_im": true, "is_archived": false, "is_org_shared": false, "created": 0, "user": ids.user(other) });
     }
+    let setter = if topic.by.is_empty() { String::new() } else { ids.user(&topic.by) };
     // People know a room by its title, and a name at Slack has neither spaces nor capitals.
     let title = if room.title.is_empty() { &room.room_id } else { &room.title };
     let name = title.to_lowercase().replace(' ', "-");
@@ -52,8 +54,12 @@ fn view(ids: &Ids, room: &ListedRoom, topic: &str) -> Value {
         "is_general": room.default,
         "is_member": room.followed,
         "num_members": room.members,
-        "topic": { "value": escaped(topic) },
-        "purpose": { "value": escaped(&room.description) },
+        "is_shared": false,
+        "is_ext_shared": false,
+        "is_org_shared": false,
+        "created": 0,
+        "topic": { "value": escaped(&with_names(&topic.text)), "creator": setter, "last_set": topic.at_ms / 1000 },
+        "purpose": { "value": escaped(&with_names(&room.description)), "creator": "", "last_set": 0 },
     })
 }
 
@@ -63,10 +69,28 @@ impl Method<'_, '_> {
         let missing =
             || Failure::new("channel_not_found", format!("the argument {field} is missing"));
         let text = self.args.text(field).ok_or_else(missing)?;
-        match self.ids.room_of(&text) {
+        self.room_named(&text)
+    }
+
+    /// Some tools put `#` or `@` before an id, too.
+    pub(super) fn room_named(&mut self, text: &str) -> Outcome<String> {
+        match self.ids.room_of(text.strip_prefix(['#', '@']).unwrap_or(text)) {
             Some(room) => Ok(room),
-            None => Ok(self.bot.place(text.strip_prefix('#').unwrap_or(&text))?),
+            None => Ok(self.bot.place(text.strip_prefix('#').unwrap_or(text))?),
         }
+    }
+
+    /// The room in the argument `channel`, which exists and is no conversation of two.
+    pub(super) fn channel(&mut self) -> Outcome<ListedRoom> {
+        let room_id = self.room("channel")?;
+        if partners(&room_id).is_some() {
+            return Err(Failure::new(
+                "method_not_supported_for_channel_type",
+                "this is a private conversation",
+            ));
+        }
+        let outline = self.bot.outline(&room_id)?;
+        Ok(ListedRoom { room_id, ..outline })
     }
 }
 
@@ -74,9 +98,20 @@ pub(super) fn info(method: &mut Method) -> Outcome<Value> {
     let room = method.room("channel")?;
     let about = method.bot.outline(&room)?;
     let topic = if partners(&room).is_none() { method.bot.room_status(&room)?.topic } else { None };
-    Ok(
-        json!({ "channel": view(&method.ids, &about, &topic.map(|topic| topic.text).unwrap_or_default()) }),
-    )
+    Ok(json!({ "channel": view(&method.ids, &about, &topic.unwrap_or_default()) }))
+}
+
+pub(super) fn set_topic(method: &mut Method) -> Outcome<Value> {
+    let (room, text) = (method.channel()?.room_id, method.message("topic", false)?.text);
+    let request = |kind| Message::of(kind, "").in_room(&room);
+    // Only a session that is in the room may set its topic.
+    method.bot.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
+    let outcome = method.bot.ask(request(Kind::Topic).with_content(&TopicChange { text }));
+    if method.bot.ask(request(Kind::LeaveRoom)).is_err() {
+        method.bot.client.log_out();
+    }
+    outcome?;
+    info(method)
 }
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
@@ -108,7 +143,7 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     let next =
         rooms.keys().nth(limit - 1).filter(|_| rooms.len() > limit).map_or("", String::as_str);
     let channels: Vec<_> =
-        rooms.values().take(limit).map(|room| view(&method.ids, room, "")).collect();
+        rooms.values().take(limit).map(|room| view(&method.ids, room, &Topic::default())).collect();
     Ok(json!({ "channels": channels, "response_metadata": { "next_cursor": next } }))
 }
 
@@ -130,5 +165,5 @@ pub(super) fn open(method: &mut Method) -> Outcome<Value> {
                 .room_id
         }
     };
-    Ok(json!({ "channel": view(&method.ids, &method.bot.outline(&room)?, "") }))
+    Ok(json!({ "channel": view(&method.ids, &method.bot.outline(&room)?, &Topic::default()) }))
 }

@@ -4,24 +4,38 @@ use serde_json::{Value, json};
 
 use super::Method;
 use super::failure::{Failure, Outcome};
-use crate::domain::content::{Edit, React, Update};
+use super::ids::ts;
+use crate::domain::content::bots::{CommandStep, Invocation, Moment, Trigger};
+use crate::domain::content::controls::{Revision, with_panel};
+use crate::domain::content::{React, Update};
 use crate::domain::emoji::as_reaction;
 use crate::domain::{Cause, Index, Kind, Message};
-use crate::gateway::api::bot::Bot;
+use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::messages::content;
+use crate::slack_text::bot_message::BotMessage;
 use crate::slack_text::emoji;
 
 impl Method<'_, '_> {
-    /// The text of a new or changed message.
-    fn text(&self) -> Outcome<String> {
-        let text = self.ids.text(self.bot.client.seats, &self.args, "text")?;
+    /// The message in the arguments, whose text is in `field`. Only a message that `is_stored` can have controls.
+    pub(super) fn message(&mut self, field: &str, is_stored: bool) -> Outcome<BotMessage> {
+        let seats = self.bot.client.seats;
+        let mut message = self
+            .ids
+            .draft(seats, (&self.args, field), is_stored, |request| self.bot.ask(request))?;
+        self.warnings.append(&mut message.warnings);
+        Ok(message)
+    }
+
+    /// The same for a message that must show something.
+    pub(super) fn text(&mut self, is_stored: bool) -> Outcome<BotMessage> {
+        let message = self.message("text", is_stored)?;
         let empty = || {
             Failure::new(
                 "no_text",
                 "the message is empty: text, blocks and attachments have nothing to show",
             )
         };
-        Some(text).filter(|text| !text.trim().is_empty()).ok_or_else(empty)
+        Some(message).filter(|message| !message.text.trim().is_empty()).ok_or_else(empty)
     }
 
     pub(super) fn read(&mut self, room: &str, index: Index) -> Outcome<(Message, Update)> {
@@ -40,13 +54,22 @@ impl Method<'_, '_> {
         Ok((room, index))
     }
 
-    /// Posts `text` and `files`, in the thread of `thread_ts` if there is that argument. A mistyped channel makes no room.
-    pub(super) fn say(&mut self, room: &str, text: &str, files: &[Index]) -> Outcome<Index> {
+    /// Posts `message` and `files`, in the thread of `thread_ts` if there is that argument. A mistyped channel makes no room.
+    pub(super) fn say(
+        &mut self,
+        room: &str,
+        message: &BotMessage,
+        files: &[Index],
+    ) -> Outcome<Index> {
         let has_thread = self.args.text("thread_ts").is_some();
         let root =
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
-        let index = self.bot.say(room, &content(text, thread, files), None);
+        let index = self.bot.say(
+            room,
+            &with_panel(&content(&message.text, thread, files), message.panel.as_deref()),
+            None,
+        );
         index.map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
     }
 
@@ -61,27 +84,64 @@ impl Method<'_, '_> {
 }
 
 pub(super) fn post(method: &mut Method) -> Outcome<Value> {
-    let (room, text) = (method.room("channel")?, method.text()?);
+    let (room, text) = (method.room("channel")?, method.text(true)?);
     let index = method.say(&room, &text, &[])?;
     method.answer_with(&room, index)
 }
 
+pub(super) fn post_ephemeral(method: &mut Method) -> Outcome<Value> {
+    let (room_id, text) = (&method.room("channel")?, method.text(false)?.text);
+    method.bot.outline(room_id)?;
+    let user = &method.person(&method.args.required("user")?)?.name;
+    let id = Invocation { user, trigger: Trigger::Unasked, room_id, unique: &new_id() }.id();
+    let reply = CommandStep::Reply { id, text, replaces: false };
+    match method.bot.ask(Message::of(Kind::Command, "").with_content(&reply)) {
+        // Slack does not promise the delivery either.
+        Err(error) if error.code() == "UNKNOWN_USER" => {
+            _ = method.warnings.insert("user_not_connected".into())
+        }
+        answer => _ = answer.map_err(Failure::naming("NOT_FOUND", "user_not_in_channel"))?,
+    }
+    Ok(
+        json!({ "message_ts": ts(Moment(jiff::Timestamp::now().as_millisecond().unsigned_abs(), 0)) }),
+    )
+}
+
+pub(super) fn permalink(method: &mut Method) -> Outcome<Value> {
+    let (room, index) = method.target("message_ts")?;
+    let (msg, _) = method.read(&room, index)?;
+    Ok(json!({ "channel": method.ids.channel(&room), "permalink": method.ids.permalink(&msg) }))
+}
+
 pub(super) fn update(method: &mut Method) -> Outcome<Value> {
-    let ((room, index), text) = (method.target("ts")?, method.text()?);
-    if method.read(&room, index)?.0.sender_id != method.ids.own {
+    let (room, index) = method.target("ts")?;
+    replace(method, &room, index)?;
+    method.answer_with(&room, index)
+}
+
+/// Puts the message in the arguments in the place of the one at `index`.
+pub(super) fn replace(method: &mut Method, room: &str, index: Index) -> Outcome<()> {
+    let BotMessage { text, panel, .. } = method.text(true)?;
+    if method.read(room, index)?.0.sender_id != method.ids.own {
         return Err(Failure::new(
             "cant_update_message",
             "only the sender of a message can edit it",
         ));
     }
-    let request = Message::of(Kind::Edit, "").in_room(&room).with_content(&Edit { index, text });
+    let request =
+        Message::of(Kind::Edit, "").in_room(room).with_content(&Revision { index, text, panel });
     method.bot.ask(request).map_err(Failure::naming("INVALID_FIELD", "msg_too_long"))?;
-    method.answer_with(&room, index)
+    Ok(())
 }
 
 pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
     let (room, index) = method.target("ts")?;
-    let request = Bot::deletion(&room, index, method.read(&room, index)?.0.message_id);
+    remove(method, &room, index)?;
+    Ok(json!({ "channel": method.ids.channel(&room), "ts": method.args.text("ts") }))
+}
+
+pub(super) fn remove(method: &mut Method, room: &str, index: Index) -> Outcome<()> {
+    let request = Bot::deletion(room, index, method.read(room, index)?.0.message_id);
     method.bot.ask(request).map_err(|error| match error.code() {
         "NOT_FOUND" | "NOT_YOURS" => Failure::new(
             "cant_delete_message",
@@ -89,7 +149,7 @@ pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
         ),
         _ => error.into(),
     })?;
-    Ok(json!({ "channel": method.ids.channel(&room), "ts": method.args.text("ts") }))
+    Ok(())
 }
 
 pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {

@@ -9,14 +9,14 @@ use super::mrkdwn::escaped;
 use crate::domain::content::Cause;
 use crate::domain::content::bots::{Event, Happening, Invocation, Moment, RoomKind};
 use crate::domain::ids::partners;
-use crate::slack_text::slack_name;
+use crate::slack_text::{slack_name, with_names};
 
 /// The envelopes for one entry of a room's history.
 #[derive(Default)]
 pub(super) struct Envelopes {
     /// The id of the last one is the index. So only its acknowledgement settles the entry.
     pub(super) all: Vec<Value>,
-    /// Whether the entry mentions the bot, or is in a conversation with it.
+    /// Whether the entry mentions the bot, is in a conversation with it, or brings a member whom it may greet.
     pub(super) is_personal: bool,
 }
 
@@ -28,6 +28,9 @@ impl Ids<'_> {
         rooms: &BTreeMap<String, RoomKind>,
         now_ms: u64,
     ) -> Envelopes {
+        if let Happening::Joined(user) = &happened.what {
+            return self.joined(happened, user, rooms, now_ms);
+        }
         let (Happening::Posted(msg, details) | Happening::Changed(msg, details)) = &happened.what
         else {
             return Envelopes::default();
@@ -64,37 +67,72 @@ impl Ids<'_> {
         }
         let (index, count) = (happened.index, events.len());
         let seconds = if is_new { context.moment.0 } else { now_ms } / 1000;
-        let own = json!({ "team_id": TEAM, "user_id": self.user(&self.own), "is_bot": true, "is_enterprise_install": false });
         let all = events.into_iter().enumerate().map(|(at, event)| {
-            json!({
-                "type": "events_api",
-                "envelope_id": if at + 1 == count { index.to_string() } else { format!("{index}-message") },
-                "accepts_response_payload": false,
-                "payload": {
-                    "type": "event_callback",
-                    "team_id": TEAM,
-                    "api_app_id": id_of('A', &self.own),
-                    // A restored chat uses an index again, but not with the same time.
-                    "event_id": format!("Ev{}X{index}X{at}", context.moment.0),
-                    "event_time": seconds,
-                    "event": event,
-                    "authorizations": [own],
-                },
-            })
+            let id = if at + 1 == count { index.to_string() } else { format!("{index}-message") };
+            // A restored chat uses an index again, but not with the same time.
+            self.callback(&id, &format!("Ev{}X{index}X{at}", context.moment.0), seconds, &event)
         });
         Envelopes { all: all.collect(), is_personal }
     }
 
-    /// The envelope for the command `id`, whose `response_url` has `ticket`.
-    pub(super) fn command(&self, id: &str, text: &str, ticket: &str) -> Option<Value> {
-        let Invocation { user, name, room_id } = Invocation::parse(id)?;
-        Some(json!({
+    fn joined(
+        &self,
+        happened: &Event,
+        user: &str,
+        rooms: &BTreeMap<String, RoomKind>,
+        now_ms: u64,
+    ) -> Envelopes {
+        let (index, user, channel) =
+            (happened.index, self.user(user), self.channel(&happened.room_id));
+        let event = json!({
+            "type": "member_joined_channel",
+            "user": user,
+            "channel": channel,
+            "channel_type": if rooms.get(&happened.room_id) == Some(&RoomKind::Public) { "C" } else { "G" },
+            "team": TEAM,
+            "event_ts": ts(Moment(now_ms, 0)),
+        });
+        // One entry can bring several members.
+        let id = format!("Ev{index}X{channel}X{user}");
+        Envelopes {
+            all: vec![self.callback(&index.to_string(), &id, now_ms / 1000, &event)],
+            is_personal: true,
+        }
+    }
+
+    fn callback(&self, envelope_id: &str, event_id: &str, seconds: u64, event: &Value) -> Value {
+        let own = json!({ "team_id": TEAM, "user_id": self.user(&self.own), "is_bot": true, "is_enterprise_install": false });
+        json!({
+            "type": "events_api",
+            "envelope_id": envelope_id,
+            "accepts_response_payload": false,
+            "payload": {
+                "type": "event_callback",
+                "team_id": TEAM,
+                "api_app_id": id_of('A', &self.own),
+                "event_id": event_id,
+                "event_time": seconds,
+                "event": event,
+                "authorizations": [own],
+            },
+        })
+    }
+
+    /// The envelope for a command with this name and text, whose `response_url` has `ticket`.
+    pub(super) fn command(
+        &self,
+        used: Invocation,
+        (name, text): (&str, &str),
+        ticket: &str,
+    ) -> Value {
+        let (Invocation { user, room_id, .. }, id) = (used, used.id());
+        json!({
             "type": "slash_commands",
             "envelope_id": id,
             "accepts_response_payload": true,
             "payload": {
                 "command": format!("/{name}"),
-                "text": escaped(text),
+                "text": escaped(&with_names(text)),
                 "team_id": TEAM,
                 "api_app_id": id_of('A', &self.own),
                 "user_id": self.user(user),
@@ -105,6 +143,6 @@ impl Ids<'_> {
                 "response_url": format!("{}/api/slack/response/{ticket}", self.base),
                 "trigger_id": id,
             },
-        }))
+        })
     }
 }

@@ -1,20 +1,28 @@
 //! The three steps of an upload: reserve the file, send its bytes, and share it.
 
+use std::io::{self, Read};
+
 use serde_json::{Value, json};
 
 use super::Method;
 use super::failure::{Failure, Outcome};
-use crate::domain::content::{FilePath, Upload};
+use super::form::{Exactly, FormFile};
+use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
+use crate::domain::ids::conversation;
 use crate::domain::{Index, Kind, Message};
 use crate::gateway::api::Answer;
 use crate::gateway::api::bot::content_of;
-use crate::gateway::api::call::{Call, must_be_single, number_of};
+use crate::gateway::api::call::{Call, number_of};
+use crate::gateway::api::files::refused;
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
+use crate::gateway::web::transfer::Refused;
 use crate::slack_text::{Imported, of_webhook};
 
 /// The most files of a message.
 const FILES_MAX: usize = 10;
+/// The most channels to which files are shared at once.
+const CHANNELS_MAX: usize = 10;
 
 pub(super) fn reserve(method: &mut Method) -> Outcome<Value> {
     let (name, size) =
@@ -34,15 +42,73 @@ pub(super) fn reserve(method: &mut Method) -> Outcome<Value> {
 
 /// Stores the bytes for `path`, which is its own proof.
 pub(super) fn receive(call: &mut Call, path: &str) -> Outcome<Answer> {
-    must_be_single(&call.media_type())?;
-    let ("POST" | "PUT", Length::Bytes(size)) = (&*call.head.method, call.head.length) else {
-        return Err(Failure::new("invalid_arguments", "POST the bytes, with a Content-Length"));
-    };
-    Ok(match call.client.server.files().upload(&format!("/{path}"), size, call.body) {
-        Ok(()) => Response::text(200, format!("OK - {size}")),
+    if !matches!(&*call.head.method, "POST" | "PUT") {
+        return Err(Failure::new("invalid_arguments", "POST the bytes, or a form with the file"));
+    }
+    Ok(match store(call, &format!("/{path}")) {
+        Ok(size) => Response::text(200, format!("OK - {size}")),
         Err((status, reason)) => Response::text(status, reason),
     }
     .into())
+}
+
+/// Returns the size of the file.
+fn store(call: &mut Call, path: &str) -> Result<u64, Refused> {
+    let (files, unreadable) =
+        (call.client.server.files(), |error: io::Error| (400, error.to_string()));
+    let is_form = call.media_type() == "multipart/form-data";
+    let size = files.reserved(path)?;
+    let source: &mut dyn Read = match call.head.length {
+        _ if is_form => &mut FormFile::open(
+            &mut *call.body,
+            call.head.header("content-type").unwrap_or_default(),
+        )
+        .map_err(unreadable)?,
+        Length::Bytes(length) => return files.upload(path, length, call.body).map(|()| length),
+        Length::Absent | Length::Chunked => &mut *call.body,
+    };
+    let mut file = Exactly::new(source, size).map_err(unreadable)?;
+    let stored = files.upload(path, size, &mut file);
+    stored.map(|()| size).map_err(|refusal| file.fault.map_or(refusal, |fault| (400, fault)))
+}
+
+impl Method<'_, '_> {
+    /// The rooms that get the files. A file exists only in a message, so without a channel it goes to the bot's own notes.
+    fn rooms_for_files(&mut self) -> Outcome<Vec<String>> {
+        let field = if self.args.text("channels").is_some() { "channels" } else { "channel_id" };
+        let names = self.args.words(field);
+        if names.is_empty() {
+            return Ok(vec![conversation(&self.ids.own, &self.ids.own)]);
+        }
+        // A title may have commas.
+        if let Ok(room) = self.room(field) {
+            return Ok(vec![room]);
+        }
+        if names.len() > CHANNELS_MAX {
+            return Err(Failure::new(
+                "invalid_arguments",
+                format!("name at most {CHANNELS_MAX} channels"),
+            ));
+        }
+        let readable = names.iter().map(|name| {
+            let room = self.room_named(name)?;
+            Ok(self.bot.outline(&room).map(|_| room)?)
+        });
+        readable.collect()
+    }
+
+    /// A new upload with the bytes of `shared`, for one more message.
+    fn copy_of(&mut self, shared: &SharedFile) -> Outcome<Index> {
+        let download =
+            Message::of(Kind::Download, "").with_content(&FileNumber { file: shared.file });
+        let from: FilePath = content_of(&self.bot.ask(download)?)?;
+        let to: FilePath =
+            content_of(&self.bot.ask(Message::of(Kind::Upload, "").with_content(&shared.upload))?)?;
+        let files = self.bot.client.server.files();
+        let mut original = files.download(&from.path).map_err(refused)?;
+        files.upload(&to.path, shared.upload.size, &mut original.file).map_err(refused)?;
+        Ok(to.file)
+    }
 }
 
 pub(super) fn share(method: &mut Method) -> Outcome<Value> {
@@ -53,13 +119,8 @@ pub(super) fn share(method: &mut Method) -> Outcome<Value> {
     let numbers =
         (1..=FILES_MAX).contains(&listed.len()).then(|| listed.iter().map(number).collect());
     let numbers: Vec<Index> = numbers.flatten().ok_or_else(unknown)?;
-    // A file exists only in a message, so there must be one channel.
-    let room = method.room(if method.args.text("channels").is_some() {
-        "channels"
-    } else {
-        "channel_id"
-    })?;
-    let comment = method.ids.text(method.bot.client.seats, &method.args, "initial_comment")?;
+    let (rooms, mut comment) =
+        (method.rooms_for_files()?, method.message("initial_comment", true)?);
     let titles = || {
         let titles: Vec<_> =
             listed.iter().map(|file| file["title"].as_str().unwrap_or("file")).collect();
@@ -70,8 +131,24 @@ pub(super) fn share(method: &mut Method) -> Outcome<Value> {
         )
         .0
     };
-    let text = if comment.trim().is_empty() { titles() } else { comment };
-    let index = method.say(&room, &text, &numbers)?;
-    let files = method.read(&room, index)?.1.files;
-    Ok(json!({ "files": files.iter().map(|file| method.ids.file(file)).collect::<Vec<_>>() }))
+    let has_comment = !comment.text.trim().is_empty();
+    if !has_comment {
+        comment.text = titles();
+    }
+    let index = method.say(&rooms[0], &comment, &numbers)?;
+    let (msg, details) = method.read(&rooms[0], index)?;
+    for room in &rooms[1..] {
+        let copies: Vec<_> =
+            details.files.iter().map(|file| method.copy_of(file)).collect::<Outcome<_>>()?;
+        method.say(room, &comment, &copies)?;
+    }
+    let has_title = |(given, file): (&Value, &SharedFile)| {
+        given["title"].as_str().is_some_and(|title| title != file.upload.name)
+    };
+    if has_comment && listed.iter().zip(&details.files).any(has_title) {
+        method.warnings.insert("ignored_title".into());
+    }
+    Ok(
+        json!({ "files": details.files.iter().map(|file| method.ids.file(file, &msg)).collect::<Vec<_>>() }),
+    )
 }

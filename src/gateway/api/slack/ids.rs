@@ -110,10 +110,16 @@ impl<'a> Ids<'a> {
         }
     }
 
+    /// The id of the room that `#typed` means, if the bot may read that room.
+    pub(super) fn channel_named(&self, typed: &str) -> Option<String> {
+        Some(self.channel(&self.server.room_named(&self.own, typed)?))
+    }
+
     /// The names for those of `ids` that mean something.
     pub(super) fn names(&self, ids: BTreeSet<SlackId>) -> Imported {
         let own_name = |id: &SlackId| match id {
             SlackId::User(id) => name_in(id, 'U'),
+            SlackId::Group(id) => name_in(id, 'S'),
             SlackId::Room(id) | SlackId::Destination(id) => name_in(id, 'C'),
         };
         let mut names: Imported =

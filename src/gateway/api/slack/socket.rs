@@ -1,4 +1,4 @@
-//! Socket Mode: a WebSocket with the events of a bot's rooms, and its slash commands.
+//! Socket Mode: a WebSocket with the events of a bot's rooms, its slash commands and its clicks.
 //!
 //! ```text
 //!   EVENTS ──▶ envelopes ──▶ bot ── acknowledgements ──▶ Unsettled ── DELIVERED, in batches ──▶ log
@@ -18,15 +18,15 @@ use super::arguments::{Arguments, object};
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, id_of};
 use super::unsettled::Unsettled;
-use super::{Method, base_of, ticket};
+use super::{Method, responses, ticket};
 use crate::domain::content::bots::{
-    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, RoomKind,
+    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, RoomKind, Trigger,
 };
 use crate::domain::{Index, Kind, Message, Token};
+use crate::gateway::api::Answer;
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
-use crate::gateway::api::feed::Feed;
-use crate::gateway::api::{Answer, Seats, json};
+use crate::gateway::api::feed::{Command, Feed};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 use crate::network::web_socket::{self, Unwrapper};
@@ -72,28 +72,11 @@ pub(super) fn address(method: &mut Method) -> Outcome<Value> {
 }
 
 /// The token and the purpose of `text`.
-fn redeem<'t>(call: &Call, text: &'t str) -> Outcome<(Token, &'t str)> {
+pub(super) fn redeem<'t>(call: &Call, text: &'t str) -> Outcome<(Token, &'t str)> {
     let opened = ticket::open(text, now_s(), |name| call.client.server.token_ids(name));
     opened.ok_or_else(|| {
         Failure::new("expired_url", "this address has expired, or its token is revoked")
     })
-}
-
-/// The reply in the `payload` of an acknowledgement, or in a request to a `response_url`.
-fn reply_of(ids: &Ids, seats: &Seats, payload: Map<String, Value>) -> Outcome<Reply> {
-    let args = Arguments::from(payload);
-    let public = args.text("response_type").as_deref() == Some("in_channel");
-    Ok(Reply { text: ids.text(seats, &args, "text")?, public })
-}
-
-/// A request to the `response_url` of a command.
-pub(super) fn respond(call: &mut Call, ticket: &str) -> Outcome<Answer> {
-    let ((token, id), base) = (redeem(call, ticket)?, base_of(call));
-    let (mut bot, body) = call.bot_and_body(token)?;
-    let (ids, seats) = (Ids::new(bot.client.server, &bot.name, base), bot.client.seats);
-    let reply = reply_of(&ids, seats, seats.parse(&body, object)?)?;
-    reply.requests(id)?.into_iter().try_for_each(|request| bot.ask(request).map(drop))?;
-    Ok(json(200, &json!({ "ok": true })).into())
 }
 
 /// Serves the WebSocket until the bot leaves or its session ends.
@@ -187,14 +170,7 @@ impl Socket<'_, '_> {
             if takes_events {
                 self.read_page()?;
             }
-            for (id, text) in self.feed.take_commands() {
-                let ticket =
-                    ticket::issue(&self.ids.own, &self.token, &id, now_s() + RESPONSE_TICKET_S);
-                self.ids
-                    .command(&id, &text, &ticket)
-                    .iter()
-                    .for_each(|envelope| self.wire.put(envelope));
-            }
+            self.pass_commands()?;
             self.ping()?;
             if !self.flush() || !self.listen()? || !self.flush() || conn.is_closing() {
                 return Ok(());
@@ -202,8 +178,28 @@ impl Socket<'_, '_> {
             self.store(false)?;
             let is_busy = self.events.as_ref().is_some_and(Unsettled::is_busy);
             let pause = if is_busy { STORE_PERSONAL_EVERY } else { READ_EVERY };
-            self.feed.wait(pause, takes_events)?;
+            let (pinged_at, is_answered) = self.pinged;
+            let due = pinged_at + if is_answered { PING_EVERY } else { PONG_WITHIN };
+            self.feed
+                .wait(pause.min(due.saturating_duration_since(Instant::now())), takes_events)?;
         }
+    }
+
+    fn pass_commands(&mut self) -> Outcome<()> {
+        for Command { id, text, control } in self.feed.take_commands() {
+            let Some(used) = Invocation::parse(&id) else { continue };
+            let ticket =
+                ticket::issue(&self.ids.own, &self.token, &id, now_s() + RESPONSE_TICKET_S);
+            let envelope = match (used.trigger, control) {
+                (Trigger::Command(name), _) => Some(self.ids.command(used, (name, &text), &ticket)),
+                (Trigger::Click(index), Some(control)) => {
+                    self.ids.click(&mut self.feed, used, (index, &control), &ticket)?
+                }
+                _ => None,
+            };
+            envelope.iter().for_each(|envelope| self.wire.put(envelope));
+        }
+        Ok(())
     }
 
     /// Writes what waits. Returns false if the bot has gone, or has not read for too long.
@@ -240,8 +236,11 @@ impl Socket<'_, '_> {
     }
 
     fn read_page(&mut self) -> Outcome<()> {
-        let asked =
-            EventsRequest { after: self.events.as_ref().map(|events| events.read), rooms: None };
+        let asked = EventsRequest {
+            after: self.events.as_ref().map(|events| events.read),
+            rooms: None,
+            joins: true,
+        };
         let is_standing_by = self.events.is_none();
         self.feed.read_every = if is_standing_by { STANDBY_READ_EVERY } else { READ_EVERY };
         let Some(page) = self.feed.read(&asked)? else { return Ok(()) };
@@ -343,16 +342,27 @@ impl Socket<'_, '_> {
         let Some(Value::String(id)) = fields.remove("envelope_id") else { return };
         if let Ok(index) = id.parse() {
             self.events.iter_mut().for_each(|events| events.acknowledge(index));
-        } else if id.contains('.') {
+        } else if let Some(used) = Invocation::parse(&id) {
             let payload =
                 fields.remove("payload").and_then(|payload| serde_json::from_value(payload).ok());
-            let reply = reply_of(&self.ids, seats, payload.unwrap_or_default()).unwrap_or_default();
+            // As at Slack, only the acknowledgement of a command can have a reply.
+            let payload = payload.filter(|_| matches!(used.trigger, Trigger::Command(_)));
+            let reply = payload.and_then(|payload| self.reply_in(payload).ok()).unwrap_or_default();
             // An acknowledgement gets no answer, so the person learns of a refusal.
             if let Err(failure) = self.reply(&id, &reply) {
                 let text = format!("The reply of this bot was refused: {}", failure.reason);
-                let _ = self.reply(&id, &Reply { text, public: false });
+                let _ = self.reply(&id, &Reply { text, ..Reply::default() });
             }
         }
+    }
+
+    /// The reply in the `payload` of an acknowledgement.
+    fn reply_in(&mut self, payload: Map<String, Value>) -> Outcome<Reply> {
+        let (args, seats) = (Arguments::from(payload), self.feed.client.seats);
+        let public = responses::is_public(&args);
+        let message =
+            self.ids.draft(seats, (&args, "text"), public, |request| self.feed.ask(request))?;
+        Ok(Reply { text: message.text, public, replaces: false, panel: message.panel })
     }
 
     fn reply(&mut self, id: &str, reply: &Reply) -> Outcome<()> {

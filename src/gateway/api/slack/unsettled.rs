@@ -60,8 +60,11 @@ impl Unsettled {
     }
 
     pub(super) fn acknowledge(&mut self, index: Index) {
-        if let Ok(at) = self.sent.binary_search_by_key(&index, |sent| sent.index) {
-            self.sent[at].is_settled = true;
+        // Each event of an entry needs an acknowledgement of its own.
+        let first = self.sent.partition_point(|sent| sent.index < index);
+        let mut of_entry = self.sent.range_mut(first..).take_while(|sent| sent.index == index);
+        if let Some(sent) = of_entry.find(|sent| !sent.is_settled) {
+            sent.is_settled = true;
             self.drop_while(|sent| sent.is_settled);
         }
     }

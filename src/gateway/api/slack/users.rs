@@ -1,15 +1,18 @@
-//! `auth.test`, `team.info` and `users.*`.
+//! `auth.test`, `team.info`, `bots.info` and `users.*`.
 
 use serde_json::{Value, json};
 
 use super::Method;
 use super::failure::{Failure, Outcome};
-use super::ids::{Ids, TEAM, id_of};
+use super::ids::{Ids, TEAM, id_of, name_in};
 use crate::domain::content::home::{HomeAnswer, HomeRequest};
 use crate::domain::content::membership::Listing;
-use crate::domain::content::{Person, Role};
+use crate::domain::content::{People, Person, Role};
 use crate::domain::{Kind, Message};
 use crate::gateway::api::bot::content_of;
+
+/// The most ids in the argument `users`.
+const USERS_MAX: usize = 100;
 
 fn team_name(method: &mut Method) -> Outcome<String> {
     let request = Message::of(Kind::Home, "").with_content(&HomeRequest::default());
@@ -39,7 +42,16 @@ pub(super) fn team(method: &mut Method) -> Outcome<Value> {
 
 fn view(ids: &Ids, person: &Person) -> Value {
     let shown = if person.display_name.is_empty() { &person.name } else { &person.display_name };
-    let mut profile = json!({ "real_name": shown, "display_name": shown, "status_text": person.status, "team": TEAM });
+    let mut profile = json!({
+        "real_name": shown,
+        "display_name": shown,
+        "real_name_normalized": deunicode::deunicode(shown),
+        "display_name_normalized": deunicode::deunicode(shown),
+        "avatar_hash": "",
+        "status_text": person.status,
+        "status_emoji": "",
+        "team": TEAM,
+    });
     if person.bot {
         profile["bot_id"] = id_of('B', &person.name).into();
     }
@@ -52,11 +64,25 @@ fn view(ids: &Ids, person: &Person) -> Value {
         "is_bot": person.bot,
         "is_admin": person.role == Some(Role::Admin),
         "is_restricted": person.role == Some(Role::Guest),
+        "is_ultra_restricted": false,
+        "is_owner": false,
+        "is_primary_owner": false,
+        "is_app_user": false,
+        "updated": 0,
         "profile": profile,
     })
 }
 
 impl Method<'_, '_> {
+    /// The accounts in the argument `field`.
+    fn people(&mut self, field: &str) -> Outcome<Vec<Person>> {
+        let ids = self.args.words(field);
+        if ids.len() > USERS_MAX {
+            return Err(Failure::new("too_many_users", format!("name at most {USERS_MAX} users")));
+        }
+        ids.iter().map(|id| self.person(id)).collect()
+    }
+
     /// The account with Slack's `id`.
     pub(super) fn person(&mut self, id: &str) -> Outcome<Person> {
         let unknown = || Failure::new("user_not_found", "no account has this id");
@@ -66,22 +92,59 @@ impl Method<'_, '_> {
     }
 }
 
+pub(super) fn bot(method: &mut Method) -> Outcome<Value> {
+    let unknown = || Failure::new("bot_not_found", "no bot has this id");
+    let name = name_in(&method.args.required("bot")?, 'B').ok_or_else(unknown)?;
+    let found =
+        method.bot.person(&name).map_err(Failure::naming("UNKNOWN_USER", "bot_not_found"))?;
+    // `auth.test` gives each caller the id of a bot.
+    if found.name != name || !found.bot && name != method.ids.own {
+        return Err(unknown());
+    }
+    Ok(json!({ "bot": {
+        "id": id_of('B', &name),
+        "app_id": id_of('A', &name),
+        "user_id": method.ids.user(&name),
+        "name": name,
+        "deleted": found.disabled,
+        "updated": 0,
+        "icons": {},
+    } }))
+}
+
 pub(super) fn info(method: &mut Method) -> Outcome<Value> {
+    if method.args.text("user").is_none() && method.args.text("users").is_some() {
+        let users: Vec<_> =
+            method.people("users")?.iter().map(|person| view(&method.ids, person)).collect();
+        return Ok(json!({ "users": users }));
+    }
     let person = method.person(&method.args.required("user")?)?;
     Ok(json!({ "user": view(&method.ids, &person) }))
 }
 
-pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+/// A page of the members of `room`, or of all accounts if that is empty, each as `shown`.
+pub(super) fn page(
+    method: &mut Method,
+    room: &str,
+    shown: impl Fn(&Ids, &Person) -> Value,
+) -> Outcome<Value> {
     let (limit, mut people) = (method.args.limit(1000)?, Vec::new());
     let mut after = Some(method.args.text("cursor").unwrap_or_default());
     method.bot.catch_up()?;
     while let Some(name) = after.filter(|_| people.len() <= limit) {
-        let page = method.bot.people(&Listing { after: name, ..Listing::default() })?;
+        let asked = Listing { after: name, ..Listing::default() };
+        let page: People = content_of(
+            &method.bot.ask(Message::of(Kind::Roster, "").in_room(room).with_content(&asked))?,
+        )?;
         people.extend(page.people);
         after = page.next;
     }
     let next = if people.len() > limit { &*people[limit - 1].name } else { "" };
     let members: Vec<_> =
-        people.iter().take(limit).map(|person| view(&method.ids, person)).collect();
+        people.iter().take(limit).map(|person| shown(&method.ids, person)).collect();
     Ok(json!({ "members": members, "response_metadata": { "next_cursor": next } }))
+}
+
+pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+    page(method, "", view)
 }

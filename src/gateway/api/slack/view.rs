@@ -2,17 +2,35 @@
 
 use serde_json::{Value, json};
 
-use super::arguments::Arguments;
+use super::arguments::{Arguments, object};
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, ts};
-use super::mrkdwn::of_markdown;
+use super::mrkdwn::{escaped, of_markdown};
+use crate::domain::content::home::{HomeAnswer, HomeRequest};
 use crate::domain::content::{SharedFile, Update};
-use crate::domain::{ChatText, Message, TextKind};
-use crate::gateway::api::Seats;
-use crate::slack_text::{Imported, of_webhook, slack_name};
+use crate::domain::{ChatText, Kind, Message, TextKind};
+use crate::gateway::api::bot::content_of;
+use crate::gateway::api::{ApiError, Seats};
+use crate::slack_text::bot_message::BotMessage;
+use crate::slack_text::{Imported, slack_name};
+
+/// The arguments of a message that have no effect here.
+const IGNORED: [&str; 4] = ["username", "icon_emoji", "icon_url", "metadata"];
 
 impl Ids<'_> {
-    pub(super) fn file(&self, SharedFile { file, upload, media }: &SharedFile) -> Value {
+    /// The address at which the page shows `msg`.
+    pub(super) fn permalink(&self, msg: &Message) -> String {
+        format!("{}/#{}/{}", self.base, msg.room_id, msg.seq.unwrap_or_default())
+    }
+
+    /// A file of `msg`.
+    pub(super) fn file(
+        &self,
+        SharedFile { file, upload, media }: &SharedFile,
+        msg: &Message,
+    ) -> Value {
+        let seconds = msg.timestamp.unwrap_or_default() / 1000;
+        let ending = upload.name.rsplit_once('.').map_or("binary", |(_, ending)| ending);
         let address = format!("{}/api/v1/files/{file}", self.base);
         json!({
             "id": format!("F{file:08}"),
@@ -20,6 +38,14 @@ impl Ids<'_> {
             "title": upload.name,
             "size": upload.size,
             "mimetype": media.as_deref().unwrap_or("application/octet-stream"),
+            "filetype": ending.to_lowercase(),
+            "pretty_type": ending.to_uppercase(),
+            "created": seconds,
+            "timestamp": seconds,
+            "user": self.user(&msg.sender_id),
+            "mode": "hosted",
+            "is_external": false,
+            "permalink": self.permalink(msg),
             "url_private": address,
             "url_private_download": address,
         })
@@ -39,21 +65,37 @@ impl Ids<'_> {
             let users: Vec<_> = reaction.by.iter().map(|name| self.user(name)).collect();
             json!({ "name": slack_name(&reaction.emoji), "count": users.len(), "users": users })
         });
+        let shared = context
+            .quotation
+            .as_deref()
+            .map(escaped)
+            .map(|line| json!([{ "id": 1, "is_share": true, "text": line, "fallback": line }]));
         let has_replies = details.replies > 0;
         let mut fields = json!({
             "type": "message",
             "subtype": subtype,
             "user": user,
             "bot_id": context.is_bot.then(|| id_of('B', &msg.sender_id)),
+            "app_id": context.is_bot.then(|| id_of('A', &msg.sender_id)),
             "team": TEAM,
-            "text": of_markdown(said.text, &context, |name| self.user(name)),
+            "text": of_markdown(said.text, &context, |name| self.user(name), |typed| self.channel_named(typed)),
+            "attachments": shared,
             "ts": ts(context.moment),
             "thread_ts": context.root.or(has_replies.then_some(context.moment)).map(ts),
             "reply_count": has_replies.then_some(details.replies),
             "edited": details.edited_ms.map(|ms| json!({ "user": user, "ts": format!("{}.000000", ms / 1000) })),
             "reactions": reactions.collect::<Vec<_>>(),
-            "files": details.files.iter().map(|file| self.file(file)).collect::<Vec<_>>(),
+            "files": details.files.iter().map(|file| self.file(file, msg)).collect::<Vec<_>>(),
         });
+        let source = context.source.and_then(|source| object(source.as_bytes()).ok());
+        for (name, value) in source.into_iter().flatten() {
+            if matches!(
+                (&*name, &value),
+                ("text", Value::String(_)) | ("blocks" | "attachments", Value::Array(_))
+            ) {
+                fields[name] = value;
+            }
+        }
         // Bots ask whether a field is there.
         if let Value::Object(fields) = &mut fields {
             fields.retain(|_, value| !value.is_null() && *value != json!([]));
@@ -61,8 +103,14 @@ impl Ids<'_> {
         fields
     }
 
-    /// The Markdown for the argument `field`, and for `blocks` and `attachments`. As at Slack, a bare `@name` needs `link_names`.
-    pub(super) fn text(&self, seats: &Seats, args: &Arguments, field: &str) -> Outcome<String> {
+    /// The message for the argument `field`, and for `blocks` and `attachments`. As at Slack, a bare `@name` outside a block needs `link_names`.
+    fn convert(
+        &self,
+        seats: &Seats,
+        args: &Arguments,
+        field: &str,
+        takes_controls: bool,
+    ) -> Outcome<BotMessage> {
         let mut blocks = args
             .list("blocks")
             .map_err(|failure| Failure::new("invalid_blocks", failure.reason))?;
@@ -79,9 +127,36 @@ impl Ids<'_> {
             "link_names": args.flag("link_names").unwrap_or(false),
         });
         let encoded = payload.to_string();
-        let convert =
-            |names: Imported| seats.parse(encoded.as_bytes(), |_| of_webhook(&payload, &names));
-        let (text, ids) = convert(Imported::new());
-        Ok(if ids.is_empty() { text } else { convert(self.names(ids)).0 })
+        let convert = |names: Imported| {
+            seats.parse(encoded.as_bytes(), |_| BotMessage::of(&payload, &names, takes_controls))
+        };
+        let mut message = convert(Imported::new());
+        if !message.unknown.is_empty() {
+            message = convert(self.names(message.unknown));
+        }
+        let ignored = IGNORED.iter().filter(|name| args.text(name).is_some());
+        message.warnings.extend(ignored.map(|name| format!("ignored_{name}")));
+        Ok(message)
+    }
+
+    /// The same with controls, if the message `is_stored` and all servers can store them. `ask` sends a request to the server.
+    pub(super) fn draft(
+        &self,
+        seats: &Seats,
+        (args, field): (&Arguments, &str),
+        is_stored: bool,
+        ask: impl FnOnce(Message) -> Result<Message, ApiError>,
+    ) -> Outcome<BotMessage> {
+        let message = self.convert(seats, args, field, is_stored)?;
+        if message.panel.is_some() {
+            let home: HomeAnswer = content_of(&ask(
+                Message::of(Kind::Home, "").with_content(&HomeRequest::default())
+            )?)?;
+            // Quotations and controls have come with the same version.
+            if !home.has_quotations {
+                return self.convert(seats, args, field, false);
+            }
+        }
+        Ok(message)
     }
 }

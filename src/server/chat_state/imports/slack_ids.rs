@@ -18,6 +18,7 @@ impl Overview<'_> {
                 room(id).filter(|room| !rooms.is_private(room) && partners(room).is_none())
             }
             SlackId::Destination(id) => room(id),
+            SlackId::Group(_) => None,
         }
         .cloned()
     }

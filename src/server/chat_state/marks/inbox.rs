@@ -7,7 +7,8 @@
 use std::collections::BTreeSet;
 
 use super::Marks;
-use crate::domain::content::{Edit, InboxItem, Notify, ReadThread, Reason};
+use crate::domain::content::controls::Revision;
+use crate::domain::content::{InboxItem, Notify, ReadThread, Reason};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::{Index, Message};
@@ -24,7 +25,7 @@ const ITEMS_MAX: usize = 200;
 
 impl Marks {
     /// Whether version 0.3 may fill the inboxes otherwise for `edit`.
-    pub(crate) fn changes_mentions(&self, people: &People, edit: &Edit) -> bool {
+    pub(crate) fn changes_mentions(&self, people: &People, edit: &Revision) -> bool {
         !people.accounts().is_empty()
             && (edit.text.contains(['@', '＠']) || !self.items_at(edit.index).is_empty())
     }

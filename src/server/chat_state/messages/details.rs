@@ -10,6 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
+use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
@@ -65,6 +66,8 @@ pub(crate) struct Details {
     /// The message that it quotes. No UPDATE has this field, because a reference names a room.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quote: Option<Box<Reference>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) panel: Option<Box<Panel>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) imported: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -132,6 +135,7 @@ impl Details {
             reactions: Vec::new(),
             files: Vec::new(),
             quote: None,
+            panel: None,
             pinned: false,
             grouped: Vec::new(),
             ..self
@@ -161,6 +165,7 @@ impl Details {
             files,
             imported,
             pinned: self.pinned,
+            controls: self.panel.iter().flat_map(|panel| &panel.controls).cloned().collect(),
             written_ms: self.written_ms,
             in_room: self.in_room,
             ..Update::default()

@@ -1,6 +1,7 @@
 //! CHAT: a new message.
 
 use super::details::Details;
+use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
@@ -18,6 +19,9 @@ impl MessageEditor<'_> {
         let (shown, quote) =
             detached.map(|(chat, quote)| (Entry::from(chat), quote.into())).unzip();
         let entry = shown.as_ref().unwrap_or(entry);
+        let detached = self.now.has_rules(V0_7).then(|| Panel::detach(entry)).flatten();
+        let (shown, panel) = detached.map(|(chat, panel)| (Entry::from(chat), panel)).unzip();
+        let entry = shown.as_ref().unwrap_or(entry);
         let has_details = self.now.has_rules(V0_3);
         let files =
             match has_details.then(|| self.files.attach(self.people, entry, seq)).transpose() {
@@ -32,6 +36,7 @@ impl MessageEditor<'_> {
             in_room,
             files,
             quote,
+            panel,
             grouped: self.people.grouped_in(entry),
             ..Details::default()
         };

@@ -3,12 +3,13 @@
 use super::MessageStorage;
 use super::details::Details;
 use super::dropped::EraseReactions;
+use crate::domain::content::controls::Revision;
 use crate::domain::content::home::Pin;
-use crate::domain::content::{Cause, Edit, Position, React, Reaction, Update};
+use crate::domain::content::{Cause, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7};
 use crate::server::chat_state::{Change, Decoded, Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
@@ -22,7 +23,7 @@ const PARTICIPANTS_MAX: usize = 100;
 
 /// The index of the earlier message that `entry` changes, or replies to.
 pub(crate) fn target_of(entry: &Message, change: &Change) -> Option<Index> {
-    if let Change::Edit(Edit { index, .. })
+    if let Change::Edit(Revision { index, .. })
     | Change::React(React { index, .. })
     | Change::Pin(Pin { index, .. })
     | Change::EraseReactions(EraseReactions { index, .. }) = change
@@ -128,8 +129,9 @@ impl MessageEditor<'_> {
     }
 
     /// Applies the EDIT at `seq`.
-    pub(crate) fn edit(&mut self, entry: &Message, edit: Edit, seq: Index, id: &str) -> Noted {
-        let Edit { index, text } = edit;
+    pub(crate) fn edit(&mut self, entry: &Message, edit: Revision, seq: Index, id: &str) -> Noted {
+        let Revision { index, text, panel } = edit;
+        let panel = panel.filter(|_| self.now.has_rules(V0_7));
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
             return Err(Denial::NotSender);
@@ -145,10 +147,10 @@ impl MessageEditor<'_> {
                 "an edit cannot change a topic, an invitation or the kind of a message",
             ));
         }
-        if new == old {
+        if new == old && panel == details.panel {
             return Ok(false);
         }
-        let mut details = Details { edited_ms: Some(self.now.ms), ..details };
+        let mut details = Details { edited_ms: Some(self.now.ms), panel, ..details };
         let former = [self.people.mentioned_in(&said), details.grouped.clone()].concat();
         let of_old_text = self.people.grouped_in(&said);
         let edited = Message { content: content.as_str().into(), ..said };

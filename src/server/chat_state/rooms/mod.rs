@@ -17,6 +17,7 @@ use crate::domain::content::{Rule, Topic};
 
 pub(super) mod access;
 pub(super) mod invitations;
+mod joins;
 pub(super) mod lasting;
 pub(crate) mod members;
 pub(super) mod membership;
@@ -37,6 +38,7 @@ pub(crate) struct Rooms {
     members: BTreeMap<String, Arc<Members>>,
     /// The rooms in which the last entry has changed a role. No part of the replicated state.
     changed: BTreeSet<String>,
+    pub(crate) joins: joins::Joins,
 }
 
 /// The topic, the moderators and the rules of a room.

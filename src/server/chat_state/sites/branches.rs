@@ -156,6 +156,9 @@ impl RowMarks {
             Cause::Edit => {
                 let former = self.edited_ms;
                 self.edited_ms = former.max(other.edited_ms);
+                if former < other.edited_ms {
+                    self.panel.clone_from(&other.panel);
+                }
                 return former < other.edited_ms;
             }
             Cause::Pin | Cause::Unpin => self.pinned = other.pinned,

@@ -13,6 +13,7 @@ use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::Kind;
+use crate::domain::content::controls::with_panel;
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Decoded, Denial, Effect, ReplicatedStorage};
 
@@ -94,10 +95,14 @@ impl ReplicatedStorage {
         {
             return;
         }
-        let entry = match quote {
+        let mut entry = match quote {
             Some(quote) if self.now.has_rules(V0_7) => quote.attach(entry.clone()),
             _ => entry.clone(),
         };
+        if request.panel.is_some() && entry.kind() == Kind::Chat && self.now.has_rules(V0_7) {
+            entry.content =
+                with_panel(entry.content.text(), request.panel.as_deref()).as_str().into();
+        }
         let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
         let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject))) {
             Effect::Refused(Denial::Overtaken)

@@ -117,7 +117,8 @@ impl Mirror<'_> {
         details: Details,
         marks: RowMarks,
     ) -> Details {
-        let RowMarks { edited_ms, mut reactions, pinned, grouped, quote } = marks;
+        let RowMarks { edited_ms, mut reactions, pinned, grouped, quote, panel } = marks;
+        let panel = panel.filter(|_| self.now.has_rules(V0_7));
         let quote = details.quote.or(quote).filter(|_| self.now.has_rules(V0_7));
         reactions.retain_mut(|reaction| {
             reaction
@@ -129,7 +130,7 @@ impl Mirror<'_> {
         if pinned {
             self.messages.copy_pin(room_id, index);
         }
-        Details { grouped, edited_ms, reactions, quote, pinned, ..details }
+        Details { grouped, edited_ms, reactions, quote, panel, pinned, ..details }
     }
 
     pub(super) fn mirror_change(

@@ -194,6 +194,15 @@ impl SiteEntry {
         }
     }
 
+    /// Whether this entry brings buttons or menus.
+    pub(super) fn has_panel(&self) -> bool {
+        match &self.change {
+            Change::Row(_, row) => row.has_panel(),
+            Change::Adopt(_, stray) => stray.row.has_panel(),
+            change => matches!(change, Change::Request(request) if request.panel.is_some()),
+        }
+    }
+
     /// Whether this entry brings a quotation.
     pub(super) fn is_quoting(&self) -> bool {
         let in_row =

@@ -18,6 +18,7 @@ use super::views::{Router, Stamps};
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Cause, Kind, Message};
@@ -71,6 +72,9 @@ pub(crate) struct RemoteRequest {
     /// What a CHAT quotes. A home of version 0.6 would show a reference in `entry` to all readers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) quote: Option<Reference>,
+    /// The controls of a CHAT, for the same reason, or those of an EDIT.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) panel: Option<Box<Panel>>,
 }
 
 impl Outbox {
@@ -139,6 +143,11 @@ impl Stamps<'_> {
             );
         let (shown, quote) = Reference::detach(entry).unzip();
         let sent = shown.unwrap_or_else(|| Message::clone(entry));
+        let (sent, panel) = match (Panel::detach(&sent), entry.change()) {
+            (Some((shown, panel)), _) => (shown, Some(panel)),
+            (None, Change::Edit(edit)) => (sent, edit.panel.clone()),
+            (None, _) => (sent, None),
+        };
         Ok(RemoteRequest {
             from: self.sites.directory.own.clone(),
             subject: subject.clone(),
@@ -154,6 +163,7 @@ impl Stamps<'_> {
             files: self.files.uploads_of(self.people, entry),
             entry: Message { seq: None, term: None, position: None, ..sent },
             quote,
+            panel,
         })
     }
 

@@ -9,6 +9,7 @@ use super::directory::Class;
 use super::references::FileCopy;
 use super::views::Stamps;
 use super::{Sites, Stamp};
+use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::ids::partners;
@@ -69,11 +70,13 @@ pub(crate) struct RowMarks {
     pub(crate) grouped: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) quote: Option<Box<Reference>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) panel: Option<Box<Panel>>,
 }
 
 impl From<Details> for RowMarks {
-    fn from(Details { edited_ms, reactions, pinned, grouped, quote, .. }: Details) -> Self {
-        Self { edited_ms, reactions, pinned, grouped, quote }
+    fn from(Details { edited_ms, reactions, pinned, grouped, quote, panel, .. }: Details) -> Self {
+        Self { edited_ms, reactions, pinned, grouped, quote, panel }
     }
 }
 
@@ -82,6 +85,10 @@ impl Row {
     pub(crate) fn continues(&self, last: Stamp, sites: &Sites) -> bool {
         // A stamp in between is that of another branch.
         (self.after..self.stamp).contains(&last) && (self.after == last || !sites.has_rules(V0_5))
+    }
+
+    pub(super) fn has_panel(&self) -> bool {
+        matches!(&self.body, Body::Said { marks, .. } | Body::Changed { marks, .. } if marks.panel.is_some())
     }
 
     /// Its text, and its approximate size in bytes.
@@ -95,6 +102,7 @@ impl Row {
             text,
             text.len()
                 + 32 * marks.grouped.len()
+                + marks.panel.as_deref().map_or(0, Panel::bytes)
                 + marks.reactions.iter().map(|it| 32 * it.by.len()).sum::<usize>(),
         )
     }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
+use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
@@ -28,6 +29,9 @@ fn append(engine: &LogEngine, entry: &mut Cow<Message>, _: &mut Change) -> bool 
     if let Some((shown, _)) = Reference::detach(entry).filter(|_| !engine.takes_quotations()) {
         *entry = Cow::Owned(shown);
     }
+    if let Some((shown, _)) = Panel::detach(entry).filter(|_| !engine.takes_quotations()) {
+        *entry = Cow::Owned(shown);
+    }
     !engine.storage.people.has_stored(entry)
 }
 
@@ -41,12 +45,12 @@ pub(super) fn without_needless_marks(engine: &LogEngine, text: &str) -> Option<S
 }
 
 impl LogEngine {
-    /// Whether all servers can store a quotation.
+    /// Whether all servers can store a quotation, and controls.
     pub(crate) fn takes_quotations(&self) -> bool {
         self.storage.now.has_rules(V0_7) || self.log.member_before(RULES_0_7_SINCE).is_none()
     }
 
-    /// Refuses `msg`, which has a quotation, unless all servers can store that.
+    /// Refuses `msg`, which has a quotation or controls, unless all servers can store that.
     pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), RefusedRequest> {
         if self.takes_quotations() {
             return Ok(());
@@ -86,6 +90,10 @@ impl LogEngine {
         files::must_have_files(self, &entry, chat.text)?;
         if let Some(reference) = Reference::sent_in(chat.text) {
             reference.map_err(|reason| invalid(&entry, reason))?;
+            self.must_take_quotations(&entry)?;
+        }
+        if let Some(panel) = Panel::sent_in(chat.text) {
+            panel.map_err(|reason| invalid(&entry, &reason))?;
             self.must_take_quotations(&entry)?;
         }
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
@@ -153,6 +161,8 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if let Some(frames) = done.frames_for_room(engine, core) {
         let detached = Reference::detach(entry);
         let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
+        let detached = Panel::detach(shown);
+        let shown = detached.as_ref().map_or(shown, |(shown, _)| shown);
         frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
     }
 }

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde::Serialize;
 
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::content::Edit;
+use crate::domain::content::controls::Revision;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::Change;
@@ -16,9 +16,13 @@ use crate::server::core::limits::REWRITE_WORK;
 pub(super) const HANDLER: Handler = Handler { request, append, tell, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let edit: Edit = parse(request.msg)?;
+    let edit: Revision = parse(request.msg)?;
     if edit.text.trim().is_empty() {
         return Err(invalid(request.msg, "the text is empty; DELETE removes a message").into());
+    }
+    if let Some(panel) = &edit.panel {
+        panel.check().map_err(|reason| invalid(request.msg, &reason))?;
+        engine.must_take_quotations(request.msg)?;
     }
     engine.change_message(core, request, edit.index, &edit)
 }

@@ -123,7 +123,7 @@ impl LogEngine {
         if items.iter().any(ImportItem::needs_migration) && !can_migrate(self) {
             return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.5"));
         }
-        if items.iter().any(ImportItem::is_quoting) {
+        if items.iter().any(ImportItem::needs_rules_0_7) {
             self.must_take_quotations(msg)?;
         }
         // An entry that needs a lost block would stop all later ones.

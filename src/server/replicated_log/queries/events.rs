@@ -41,6 +41,9 @@ pub(in crate::server::replicated_log) const HANDLER: Handler = Handler {
         let may_read = |room_id: &str| engine.readable_after(core, session, room_id) < Index::MAX;
         let page = page_of(&engine.storage, request, &asked, may_read);
         let mut page = page.map_err(|_| engine.blocks.wait(request))?;
+        if let Some(after) = asked.after.filter(|_| asked.joins) {
+            Overview(&engine.storage).add_joins(user, after, &mut page);
+        }
         page.delivery = delivery_of(&engine.storage, &core.presence, request);
         if asked.rooms.is_none() && !page.has_more {
             engine.listeners.event_readers.0.insert(conn, user.into());
@@ -123,7 +126,7 @@ impl EventReaders {
         self.0.remove(&conn);
     }
 
-    /// Removes and returns the readers that should ask again: their rooms have entries after the index `before`, or they are among the
+    /// Removes and returns the readers that should ask again: their rooms have entries or new members after the index `before`, or they are among the
     /// `changed` accounts. A conversation needs no notice, because its messages are sent to all sessions of its users.
     pub(crate) fn take_due(
         &mut self,
@@ -135,6 +138,7 @@ impl EventReaders {
             return Vec::new();
         }
         let rooms = storage.messages.history().rooms(WhichRooms::Changed { after: before });
+        let rooms = rooms.chain(storage.rooms.joins.after(before).map(|join| &join.room_id));
         let followers: Vec<_> = rooms.map(|room_id| storage.marks.followers_of(room_id)).collect();
         if followers.is_empty() && changed.is_empty() {
             return Vec::new();

@@ -89,7 +89,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 
 impl LogEngine {
     /// Makes `request` wait for a block. It needs no second read index then.
-    pub(super) fn wait_as_current(&mut self, request: Request) -> Blocked {
+    pub(crate) fn wait_as_current(&mut self, request: Request) -> Blocked {
         self.reads
             .waiting
             .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));

@@ -22,7 +22,7 @@ pub(crate) struct Services {
     pub(crate) sign_on: sign_on::SignOns,
     pub(crate) settings: super::settings::InForce,
     pub(super) sites: super::sites::Links,
-    pub(super) commands: super::commands::bot_command::WaitingCommands,
+    pub(super) commands: super::commands::bot_relay::WaitingCommands,
 }
 
 impl Services {

@@ -186,6 +186,9 @@ impl Leader {
                 }
                 self.take(site, needs, vec![change], cx);
             }
+            Packet::Click(bot, content) => {
+                super::clicks::queue(cx.engine, bot, content, None, cx.step)
+            }
             Packet::Typing { .. } | Packet::Online(..) => hints::pass_on(packet, cx),
         }
         Some(())

@@ -10,6 +10,7 @@ use super::detour::{Detour, Relayed};
 use super::leader::Context;
 use super::pasts::{Pasts, Word};
 use super::protocol::Protocol;
+use crate::domain::content::bots::CommandStep;
 use crate::domain::content::sites::LinkStatus;
 use crate::domain::ids::partners;
 use crate::domain::{Kind, Message};
@@ -74,6 +75,8 @@ pub(super) enum Packet {
         room_id: String,
         thread: Stamp,
     },
+    /// A step of a click for this bot, or one of its private replies.
+    Click(String, CommandStep),
     /// The people who are connected at a site.
     Online(String, BTreeSet<String>),
     /// From a leader to its followers.

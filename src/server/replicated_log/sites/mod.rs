@@ -18,8 +18,10 @@
 //! | [`pasts`], [`handover`] | finds and mends forks; gives accounts and rooms to another home |
 //! | [`requests`] | empties the outbox |
 //! | [`clients`], [`hints`] | answers and notices; who is typing or online |
+//! | [`clicks`] | clicks for a bot at another site, and its replies |
 //! | [`orders`] | `roundtable site`, and the status |
 
+mod clicks;
 mod clients;
 mod detour;
 mod gossip;
@@ -50,6 +52,7 @@ use crate::server::chat_state::sites::Stamp;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::step::Step;
+pub(super) use clicks::send_click;
 pub(super) use clients::{DEFERRED, after_snapshot, must_be_at_home};
 pub(super) use hints::hear;
 use leader::{Context, Leader};
@@ -70,6 +73,8 @@ pub(crate) struct Links {
     removals: BTreeMap<(ConnId, String), Option<(Subject, Answer)>>,
     /// Where an operator has found other sites, whose records here may be outdated.
     typed_addresses: BTreeMap<String, Vec<String>>,
+    /// The clicks and replies on their way to or from another site.
+    clicks: Vec<clicks::Crossing>,
     /// The links that the leader has reported last.
     report: Vec<LinkStatus>,
     /// When it next looks for clients that have waited for long.
@@ -121,7 +126,10 @@ pub(super) fn settle(engine: &mut LogEngine, core: &mut Core, step: &Step) {
     engine.appender().begin_epoch(step);
     clients::tell_waiting(engine, core, step);
     orders::answer_removals(engine, core, step);
-    as_leader(engine, core, step, |leader, cx| leader.settle(untold, cx));
+    as_leader(engine, core, step, |leader, cx| {
+        clicks::settle(&mut leader.mesh, cx);
+        leader.settle(untold, cx);
+    });
     if engine.log.last() > last {
         engine.log.settle(step);
     }

@@ -84,6 +84,11 @@ impl Shell {
 
 /// A connection may outlast a change of the [places], so each transfer looks for the present ones.
 impl Files for Shell {
+    #[cfg(feature = "slack")]
+    fn reserved(&self, path: &str) -> Result<u64, Refused> {
+        self.kept().ok_or_else(gone)?.service(self).reserved(path)
+    }
+
     fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
         self.kept().ok_or_else(gone)?.service(self).upload(path, size, body)
     }
@@ -98,6 +103,17 @@ fn gone() -> Refused {
 }
 
 impl Files for FileService<'_> {
+    #[cfg(feature = "slack")]
+    fn reserved(&self, path: &str) -> Result<u64, Refused> {
+        let (Ticket { file, .. }, _) = self.ticket(path)?;
+        // Another server may have made the reservation just now.
+        let size = self.wait_for(APPLY_WAIT, |engine| {
+            (engine.storage.applied() >= file)
+                .then(|| engine.storage.files.file(file).map(|known| known.size))
+        });
+        size.flatten().ok_or_else(gone)
+    }
+
     fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
         let (Ticket { file, holder: session, .. }, _) = self.ticket(path)?;
         let known = self.look(|engine, _| {

@@ -1,0 +1,46 @@
+//! `conversations.members`, `conversations.join` and `conversations.leave`.
+
+use serde_json::{Value, json};
+
+use super::failure::{Failure, Outcome};
+use super::{Method, channels, users};
+use crate::domain::content::Follow;
+use crate::domain::content::membership::RoomChange;
+use crate::domain::ids::partners;
+use crate::domain::{Kind, Message};
+
+pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+    let room = method.room("channel")?;
+    method.bot.outline(&room)?;
+    let Some((first, second)) = partners(&room) else {
+        return users::page(method, &room, |ids, person| ids.user(&person.name).into());
+    };
+    let mut members = vec![method.ids.user(first), method.ids.user(second)];
+    members.dedup();
+    Ok(json!({ "members": members, "response_metadata": { "next_cursor": "" } }))
+}
+
+pub(super) fn join(method: &mut Method) -> Outcome<Value> {
+    let room = method.channel()?;
+    if room.as_admin {
+        return Err(Failure::new(
+            "method_not_supported_for_channel_type",
+            "a private room needs an invitation",
+        ));
+    }
+    if room.followed {
+        method.warnings.insert("already_in_channel".into());
+    } else {
+        method.bot.ask(
+            Message::of(Kind::Follow, "").in_room(room.room_id).with_content(&Follow::default()),
+        )?;
+    }
+    channels::info(method)
+}
+
+pub(super) fn leave(method: &mut Method) -> Outcome<Value> {
+    let room = method.channel()?;
+    let change = RoomChange { leave: true, ..RoomChange::default() };
+    method.bot.ask(Message::of(Kind::Room, "").in_room(room.room_id).with_content(&change))?;
+    Ok(if room.followed { json!({}) } else { json!({ "not_in_channel": true }) })
+}

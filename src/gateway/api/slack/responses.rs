@@ -1,0 +1,61 @@
+//! The `response_url` of a slash command or a click.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::arguments::{Arguments, object};
+use super::failure::{Failure, Outcome};
+use super::ids::Ids;
+use super::socket::redeem;
+use super::{Method, base_of, chat};
+use crate::domain::content::bots::{Invocation, Trigger};
+use crate::gateway::api::call::Call;
+use crate::gateway::api::commands::Reply;
+use crate::gateway::api::{Answer, json};
+
+/// Whether a reply is for the whole room.
+pub(super) fn is_public(args: &Arguments) -> bool {
+    args.text("response_type").as_deref() == Some("in_channel")
+}
+
+pub(super) fn respond(call: &mut Call, ticket: &str) -> Outcome<Answer> {
+    let ((token, id), base) = (redeem(call, ticket)?, base_of(call));
+    let (bot, body) = call.bot_and_body(token)?;
+    let ids = Ids::new(bot.client.server, &bot.name, base);
+    let args = bot.client.seats.parse(&body, object)?.into();
+    let answer =
+        Method { bot, args, ids, warnings: BTreeSet::new() }.run(|method| reply(method, id))?;
+    Ok(json(200, &answer).into())
+}
+
+fn reply(method: &mut Method, id: &str) -> Outcome<Value> {
+    let unknown = || Failure::new("channel_not_found", "no command has this id");
+    let Invocation { trigger, room_id, .. } = Invocation::parse(id).ok_or_else(unknown)?;
+    let (public, deletes) =
+        (is_public(&method.args), method.args.flag("delete_original") == Some(true));
+    let clicked = if let Trigger::Click(index) = trigger { Some(index) } else { None };
+    // The response to a click replaces the message by default, but never with words that are meant for one person.
+    let by_default = clicked.is_some() && (public || method.args.text("response_type").is_none());
+    let replaces = !deletes && method.args.flag("replace_original").unwrap_or(by_default);
+    let send = |method: &mut Method, reply: Reply| {
+        reply.requests(id)?.into_iter().try_for_each(|request| method.bot.ask(request).map(drop))
+    };
+    if let Some(index) = clicked.filter(|_| replaces) {
+        send(method, Reply::default())?;
+        return chat::replace(method, room_id, index).map(|()| json!({}));
+    }
+    let message = method.message("text", public)?;
+    if let Some(index) = clicked.filter(|_| deletes) {
+        chat::remove(method, room_id, index)?;
+    }
+    // The original of a command is its private reply.
+    let replaces = clicked.is_none() && (replaces || deletes);
+    let is_posted = public && clicked.is_some();
+    let text = if is_posted { String::new() } else { message.text.clone() };
+    send(method, Reply { text, public, replaces, panel: message.panel.clone() })?;
+    if is_posted && !message.text.trim().is_empty() {
+        method.say(room_id, &message, &[])?;
+    }
+    Ok(json!({}))
+}

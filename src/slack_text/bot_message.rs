@@ -1,0 +1,272 @@
+//! The message of a Slack bot. Unlike that of a webhook, it can have controls, and loses nothing silently.
+//!
+//! ```text
+//!   blocks ──▶ labels in place of controls and of unknown elements ──▶ Markdown ──▶ the line of each control
+//! ```
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::controls::{control_of, label_of};
+use super::{Imported, SlackId, kind, list, string, webhook};
+use crate::domain::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
+
+/// Precedes the label of a control during the conversion. Unicode reserves this code point for the internal use of programs.
+const MARK: char = '\u{fdd2}';
+/// The blocks and elements that Markdown shows in full.
+const SHOWN: [&str; 10] = [
+    "rich_text",
+    "markdown",
+    "mrkdwn",
+    "plain_text",
+    "raw_text",
+    "header",
+    "divider",
+    "table",
+    "image",
+    "video",
+];
+/// The most warnings of a message, and the most characters of a type in one.
+const WARNINGS_MAX: usize = 20;
+const TYPE_CHARS_MAX: usize = 40;
+
+#[derive(Debug, Default)]
+pub(crate) struct BotMessage {
+    pub(crate) text: String,
+    pub(crate) panel: Option<Box<Panel>>,
+    /// A word such as `unsupported_datepicker` for each kind of thing that is lost.
+    pub(crate) warnings: BTreeSet<String>,
+    /// The ids for which no name was given.
+    pub(crate) unknown: BTreeSet<SlackId>,
+}
+
+impl BotMessage {
+    /// Converts `payload`. Unless the message `takes_controls`, they are marked as unavailable.
+    pub(crate) fn of(payload: &Value, names: &Imported, takes_controls: bool) -> Self {
+        let mut source = payload.clone();
+        remove_marks(&mut source);
+        let mut sorter = Sorter { takes_controls, ..Sorter::default() };
+        let shown = sorter.message(&mut source);
+        let (marked, unknown) = webhook::convert(&shown, names, true);
+        let Sorter { mut controls, mut warnings, .. } = sorter;
+        let lines = marked
+            .split('\n')
+            .zip(0..)
+            .flat_map(|(line, number)| line.matches(MARK).map(move |_| number));
+        controls.iter_mut().zip(lines).for_each(|(control, line)| control.line = Some(line));
+        let text = marked.replace(MARK, "");
+        if controls.is_empty() {
+            return Self { text, panel: None, warnings, unknown };
+        }
+        let source = json!({ "text": source["text"], "blocks": source["blocks"], "attachments": source["attachments"] });
+        let mut panel = Panel { controls, source: Some(source.to_string()) };
+        if panel.bytes() > PANEL_BYTES_MAX {
+            panel.source = None;
+            warnings.insert("blocks_not_stored".into());
+        }
+        // An EDIT must have room for both.
+        if panel.check().is_err()
+            || json!(text).to_string().len() + panel.bytes() > 2 * PANEL_BYTES_MAX - 1024
+        {
+            let mut plain = Self::of(payload, names, false);
+            plain.warnings.insert("controls_too_large".into());
+            return plain;
+        }
+        Self { text, panel: Some(panel.into()), warnings, unknown }
+    }
+}
+
+fn remove_marks(value: &mut Value) {
+    match value {
+        Value::String(text) if text.contains(MARK) => text.retain(|c| c != MARK),
+        Value::Array(items) => items.iter_mut().for_each(remove_marks),
+        Value::Object(fields) => fields.values_mut().for_each(remove_marks),
+        _ => {}
+    }
+}
+
+fn plain(text: &str) -> Value {
+    json!({ "type": "plain_text", "text": text })
+}
+
+/// The objects in the list `field` of `value`.
+fn objects<'a>(value: &'a mut Value, field: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
+    value
+        .get_mut(field)
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+        .filter(|item| item.is_object())
+}
+
+/// Sorts elements into controls, text, and what the chat lacks. Each method returns what Markdown should show.
+#[derive(Default)]
+struct Sorter {
+    takes_controls: bool,
+    controls: Vec<Control>,
+    warnings: BTreeSet<String>,
+    /// How many ids it has made up.
+    ids: usize,
+}
+
+impl Sorter {
+    fn message(&mut self, source: &mut Value) -> Value {
+        // The text still says what the message is about if no block has words.
+        let has_words = !super::blocks(&source["blocks"], &()).is_empty();
+        let mut blocks = self.blocks(source);
+        if !has_words && !blocks.is_empty() {
+            let kind = if source["mrkdwn"] == false { "markdown" } else { "section" };
+            blocks.insert(0, json!({ "type": kind, "text": source["text"] }));
+        }
+        let attachments: Vec<_> =
+            objects(source, "attachments").map(|attachment| self.attachment(attachment)).collect();
+        json!({ "text": source["text"], "mrkdwn": source["mrkdwn"], "link_names": source["link_names"], "blocks": blocks, "attachments": attachments })
+    }
+
+    fn attachment(&mut self, attachment: &mut Value) -> Value {
+        let mut shown = attachment.clone();
+        shown["blocks"] = self.blocks(attachment).into();
+        let actions = list(&attachment["actions"]).map(|action| {
+            if action["url"].is_string() {
+                action.clone()
+            } else {
+                self.lacking(action, "unsupported_attachment")
+            }
+        });
+        shown["actions"] = actions.collect();
+        shown
+    }
+
+    /// Like Slack, gives `object` an id in `field` unless it has one.
+    fn id_of(&mut self, object: &mut Value, field: &str) -> String {
+        if string(&object[field]).is_empty() {
+            self.ids += 1;
+            object[field] = format!("rt{}", self.ids).into();
+        }
+        string(&object[field]).into()
+    }
+
+    /// The controls of a block get a line of their own, which the page replaces.
+    fn blocks(&mut self, parent: &mut Value) -> Vec<Value> {
+        let mut shown = Vec::new();
+        for block in objects(parent, "blocks") {
+            let (group, mut others, first) =
+                (self.id_of(block, "block_id"), Vec::new(), self.controls.len());
+            match kind(block) {
+                "actions" | "context" => others.extend(
+                    objects(block, "elements").filter_map(|element| self.element(element, &group)),
+                ),
+                known
+                    if SHOWN.contains(&known) || block["url"].is_string() && known == "button" =>
+                {
+                    shown.push(block.clone())
+                }
+                other => {
+                    if !["section", ""].contains(&other) {
+                        others.push(self.lacking(block, "unsupported"));
+                    }
+                    shown.push(json!({ "text": block["text"], "fields": block["fields"] }));
+                    let accessory =
+                        block.get_mut("accessory").filter(|element| element.is_object());
+                    others.extend(accessory.and_then(|element| self.element(element, &group)));
+                }
+            }
+            let labels = self.controls[first..]
+                .iter()
+                .map(|control| plain(&format!("{MARK}{}", control.as_text())));
+            let rows = [others, labels.collect()].into_iter().filter(|row| !row.is_empty());
+            shown.extend(rows.map(|row| json!({ "type": "context", "elements": row })));
+        }
+        shown
+    }
+
+    /// `None` if `element` has become a control.
+    fn element(&mut self, element: &mut Value, group: &str) -> Option<Value> {
+        let is_link = kind(element) == "button" && element["url"].is_string();
+        if is_link || kind(element).is_empty() || SHOWN.contains(&kind(element)) {
+            return Some(element.clone());
+        }
+        self.id_of(element, "action_id");
+        let reason = match control_of(element, group) {
+            None => "unsupported",
+            Some(_) if !self.takes_controls => "unavailable",
+            Some(control) if control.check().is_err() || self.controls.len() == CONTROLS_MAX => {
+                "invalid"
+            }
+            Some(control) => {
+                self.controls.push(control);
+                return None;
+            }
+        };
+        Some(self.lacking(element, reason))
+    }
+
+    /// The mark for `element`, such as `[Due date: datepicker not available]`.
+    fn lacking(&mut self, element: &Value, reason: &str) -> Value {
+        let name: String = kind(element)
+            .chars()
+            .filter(|c| c.is_ascii_alphanumeric() || *c == '_')
+            .take(TYPE_CHARS_MAX)
+            .collect();
+        if self.warnings.len() < WARNINGS_MAX {
+            self.warnings.insert(format!("{reason}_{name}"));
+        }
+        let label =
+            ["label", "placeholder", "text"].into_iter().find_map(|field| element.get(field));
+        let label = label.map_or_else(String::new, |label| label_of(label) + ": ");
+        plain(&format!("[{label}{} not available]", name.replace('_', " ")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn button(label: &str) -> Value {
+        json!({ "type": "button", "text": plain(label) })
+    }
+
+    #[test]
+    fn each_control_has_a_line_and_nothing_is_lost_silently() {
+        let menu = json!({ "type": "static_select", "option_groups": [{ "options": [{ "text": plain("S"), "value": "s" }] }] });
+        let link = json!({ "type": "button", "text": plain("Log"), "url": "https://a.example" });
+        let payload = json!({ "link_names": false, "blocks": [
+            { "type": "section", "text": { "type": "mrkdwn", "text": "@here\u{fdd2}\nlunch" }, "accessory": button(":taco: @here") },
+            { "type": "actions", "elements": [button("Yes"), link, { "type": "datepicker" }, menu, button("")] },
+            { "type": "input", "label": plain("Why") },
+        ], "attachments": [{ "blocks": [{ "type": "actions", "elements": [button("No")] }], "actions": [{ "type": "button", "text": "Old" }] }] });
+        let message = BotMessage::of(&payload, &Imported::new(), true);
+        let expected = "@here\nlunch\n[🌮 \\@here]\n[Log](https://a.example) · [datepicker not available] · [: button not available]\n\
+            [Yes] · [Choose: S]\n[Why: input not available]\n> [No]\n> [Old: button not available]";
+        assert_eq!(message.text, expected);
+        let lines: Vec<_> =
+            message.panel.unwrap().controls.iter().filter_map(|control| control.line).collect();
+        assert_eq!(lines, [2, 4, 4, 6]);
+        assert_eq!(
+            Vec::from_iter(message.warnings),
+            [
+                "invalid_button",
+                "unsupported_attachment_button",
+                "unsupported_datepicker",
+                "unsupported_input"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_message_beyond_the_limits_keeps_its_words() {
+        let large = json!({ "type": "button", "text": plain("Go"), "value": "x".repeat(2000) });
+        for (count, has_panel, warning) in
+            [(10, true, "blocks_not_stored"), (20, false, "controls_too_large")]
+        {
+            let payload = json!({ "text": "Ship?", "blocks": [{ "type": "actions", "elements": vec![large.clone(); count] }] });
+            let message = BotMessage::of(&payload, &Imported::new(), true);
+            assert!(
+                message.text.starts_with("Ship?\n[Go") && message.warnings.contains(warning),
+                "{message:?}"
+            );
+            assert_eq!(message.panel.is_some(), has_panel);
+        }
+    }
+}
