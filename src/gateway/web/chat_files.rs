@@ -55,6 +55,7 @@ pub(super) const CHAT_FILES: &[(&str, &[u8])] = files![
     "messages/commands.js",
     "messages/completions.js",
     "messages/composer.js",
+    "messages/controls.js",
     "messages/draft_quotation.js",
     "messages/formatting.js",
     "messages/forward.js",

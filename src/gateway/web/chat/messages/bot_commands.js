@@ -1,5 +1,6 @@
 // Sends the slash command of a bot, and shows the replies and failures that only this user gets.
 
+import { labelOf } from "../model/directory.js";
 import { nameOf } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
@@ -29,9 +30,14 @@ export function runCommand(name, text, composer) {
   });
 }
 
-/** @param {{name: string, content: {id?: string, text?: string}}} reply whose id is a user, a command and more, with dots between them */
-export function showBotReply({ name, content: { id = "", text } }) {
+/** @param {{name: string, content: {id?: string, text?: string, replaces?: boolean}}} reply whose id is a user, a command, a room and more, with dots between them */
+export function showBotReply({ name, content: { id = "", text, replaces } }) {
+  const [[, command = "", room = ""], key] = [id.split("."), `${name} ${id}`];
+  if (replaces) for (const body of $("bot-replies").querySelectorAll("div")) if (body.dataset.reply === key) body.parentElement?.remove();
   if (!text || !chat.session) return;
-  const label = `${isolated(nameOf(name))} answers /${id.split(".")[1]}. Only you see this, and it is not stored.`;
-  showWords(addCard(label, ""), text, chat.session.name, text.length);
+  const where = room.includes("+") ? "to you" : `in ${isolated(labelOf(room))}`;
+  const does = command.startsWith("=") ? `writes ${where}` : `answers /${command}`;
+  const body = addCard(`${isolated(nameOf(name))} ${does}. Only you see this, and it is not stored.`, "");
+  body.dataset.reply = key;
+  showWords(body, text, chat.session.name, text.length);
 }

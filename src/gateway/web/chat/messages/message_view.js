@@ -5,6 +5,7 @@ import { cardOf, home } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
 import { actionOf, commentOf, hasTag, namesOf, wordsOf } from "./commands.js";
+import { showWithControls } from "./controls.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { withoutStyles } from "../text/irc_styles.js";
@@ -84,7 +85,8 @@ export class MessageView {
   showBody() {
     const { text, at, seq } = this.message;
     if (this.#differs("links", text, text && hasTag(text, "quote") && seq, home.hasStamps)) this.#cards.read(text ?? "", this.room.id, seq);
-    if (this.#differs("body", text, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
+    const controls = JSON.stringify(this.room.detailsOf(seq)?.controls);
+    if (this.#differs("body", text, controls, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
     this.#cards.dress(this.body);
   }
 
@@ -111,7 +113,10 @@ export class MessageView {
       return;
     }
     const words = this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text);
-    showWords(body, words, room.me, this.#length);
+    const [controls, hadFocus] = [room.detailsOf(message.seq)?.controls, body.querySelector(".controls :focus")];
+    if (controls) showWithControls(body, words, controls, { room: room.id, index: message.seq, me: room.me }, this.#length);
+    else showWords(body, words, room.me, this.#length);
+    if (hadFocus && !body.contains(document.activeElement)) node.focus({ preventScroll: true });
     markWords(body, this.#found);
     const isWhole = withoutStyles(words).length <= this.#length;
     if (room.listing && isWhole) node.classList.toggle("mention", !message.isMine && !room.isConversation && body.querySelector(".at.me") !== null);

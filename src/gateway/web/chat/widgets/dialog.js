@@ -68,10 +68,11 @@ export const button = (text, onclick, className = "plain") => element("button", 
  * @param {string} question
  * @param {string} verb The text of the button that agrees.
  * @param {string} [refusal] The text of the other button.
+ * @param {string} [style] The class of the button that agrees.
  * @returns {Promise<boolean>}
  */
-export function confirmed(question, verb, refusal = "Cancel") {
-  const answers = element("div", { className: "buttons" }, button(refusal, () => dialog.close()), button(verb, () => dialog.close("yes"), "danger"));
+export function confirmed(question, verb, refusal = "Cancel", style = "danger") {
+  const answers = element("div", { className: "buttons" }, button(refusal, () => dialog.close()), button(verb, () => dialog.close("yes"), style));
   const dialog = openDialog("question", question, element("div", {}, element("p", {}, question), answers));
   dialog.role = "alertdialog";
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes")));
