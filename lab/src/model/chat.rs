@@ -87,6 +87,12 @@ pub(crate) struct Message {
 }
 
 impl Message {
+    /// Whether it has a button, whose value is its present text. Each quoting message has one: both need the rules of 0.7, so a history
+    /// without quotations still tests the earlier rules.
+    pub(crate) fn has_button(&self) -> bool {
+        self.quotes.is_some()
+    }
+
     /// The text of the message `number`. No two are equal.
     pub(crate) fn text(&self, number: Number) -> String {
         let mention = self.mentions.as_ref().map(|name| format!(" @{name}")).unwrap_or_default();

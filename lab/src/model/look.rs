@@ -9,7 +9,7 @@ use super::chat::sight::{Item, Way};
 use super::chat::{Chat, Name, Number, Place};
 use super::clients::Clients;
 use super::driver::{Checked, Machines};
-use super::requests::api_path;
+use super::requests::{api_path, click_on};
 use super::screen::{number_in, read_chat};
 use super::session::{Answer, each, frame, text, token_of};
 
@@ -178,10 +178,39 @@ impl Look {
         Ok(())
     }
 
-    /// Adds the ways that take long: quotations, the export of each account, its way to log in, the HTTP API, and each file and emoji.
+    /// Clicks each button that anybody has read at a person's site, also in a deleted message.
+    fn add_clicks(&mut self, clients: &mut Clients) -> Checked {
+        self.ways.insert(Way::Click);
+        for (name, view) in &mut self.views {
+            let site = clients.sessions[name].site();
+            let known = clients
+                .known
+                .iter()
+                .filter(|((at, _), chat)| *at == site && text(&chat["content"]).contains("/quote"));
+            let clicks: Vec<_> = known
+                .filter_map(|(_, chat)| {
+                    read_chat(chat).map(|(number, seen)| (number, click_on(chat, &seen["text"])))
+                })
+                .collect();
+            let asked: Vec<_> = clicks
+                .into_iter()
+                .map(|(number, click)| (number, clients.send(name, click)))
+                .collect();
+            for (number, ticket) in asked {
+                // No bot listens here, so this is the answer to a click that is allowed.
+                if clients.answer(&ticket)?.frame["content"]["code"] == "CHANGE_REFUSED" {
+                    view.items.insert((Way::Click, format!("m{number}")), Value::Null);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the ways that take long: quotations, clicks, the export of each account, its way to log in, the HTTP API, and each file and emoji.
     pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
         self.add_quotations(clients)?;
         self.add_references(clients, chat)?;
+        self.add_clicks(clients)?;
         if !self.ways.contains(&Way::Events) {
             self.add_events(clients, chat)?;
         }
@@ -348,6 +377,9 @@ impl View {
         let reactions: BTreeSet<_> =
             each(&details["reactions"]).flat_map(|it| each(&it["by"])).map(text).collect();
         seen["reactions"] = json!(reactions);
+        if let Some(value) = details["controls"][0].get("value") {
+            seen["button"] = value.clone();
+        }
         seen["replies"] = details["replies"].as_u64().unwrap_or(0).into();
         self.items.insert((Way::History, format!("m{number}")), seen);
         self.order.entry(text(&chat["room_id"]).into()).or_default().push(number);

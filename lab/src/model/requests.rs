@@ -33,6 +33,29 @@ pub(super) fn address<'a>(chat: &'a Chat, deed: &'a Deed) -> &'a str {
     }
 }
 
+fn panel_of(value: &str) -> Value {
+    json!({"controls": [{"id": "go", "label": "Go", "value": value}]})
+}
+
+fn quotation_of(target: &Value, text: &str) -> String {
+    let (reference, panel) = (target["reference"].as_str().unwrap_or_default(), panel_of(text));
+    format!("\u{1}TAGS +roundtable/quote={reference};+roundtable/panel={panel}\u{1}{text}")
+}
+
+fn edit_of(index: &Value, text: &str, has_button: bool) -> Value {
+    let mut edit = json!({"index": index, "text": text});
+    if has_button {
+        edit["panel"] = panel_of(text);
+    }
+    edit
+}
+
+/// A click on the button of `chat`.
+pub(super) fn click_on(chat: &Value, value: &Value) -> Value {
+    let click = json!({"kind": "click", "index": chat["seq"], "id": "go", "value": value});
+    frame("COMMAND", chat["room_id"].as_str().unwrap_or_default(), click)
+}
+
 /// The frame for `deed`. `target` is the CHAT of the message that it is about, or for a quotation the answer to QUOTATION.
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
     let (index, text) = (&target["seq"], |new: &usize| chat.message_of(who, deed).text(*new));
@@ -42,16 +65,13 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::Mention(_, new, _)
         | Deed::MentionGroup(_, new)
         | Deed::Upload(_, new) => ("CHAT", text(new).into()),
-        Deed::Quote(_, new, _) => {
-            let reference = target["reference"].as_str().unwrap_or_default();
-            ("CHAT", format!("\u{1}TAGS +roundtable/quote={reference}\u{1}{}", text(new)).into())
-        }
+        Deed::Quote(_, new, _) => ("CHAT", quotation_of(target, &text(new)).into()),
         Deed::Reply(_, new) => {
             ("CHAT", format!("\u{1}TAGS +draft/reply={index}\u{1}{}", text(new)).into())
         }
         Deed::Edit(number, version) => {
             let edited = Message { version: *version, ..chat.messages[number].clone() };
-            ("EDIT", json!({"index": index, "text": edited.text(*number)}))
+            ("EDIT", edit_of(index, &edited.text(*number), edited.has_button()))
         }
         Deed::Delete(_) => ("DELETE", json!({"index": index, "target": target["message_id"]})),
         Deed::React(_, on) => ("REACT", json!({"index": index, "emoji": "🎉", "remove": !on})),

@@ -40,6 +40,8 @@ pub(crate) enum Way {
     Quotation,
     /// What a message quotes.
     Reference,
+    /// A click on the button of a message passes the check of rights.
+    Click,
     /// The events of rooms that a bot lists.
     Events,
     /// The events of a bot that lists none, as in Socket Mode.
@@ -161,6 +163,10 @@ impl Chat {
         whole["reactions"] = json!(message.reactions);
         whole["replies"] =
             self.messages.values().filter(|it| it.root == Some(number)).count().into();
+        if message.has_button() {
+            whole["button"] = text["text"].clone();
+            ways.push((Way::Click, must_if(self.is_told(who, place)), Value::Null));
+        }
         ways.push((Way::History, Promise::Must, whole));
         ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));
         ways.push((Way::Slack, must_if(message.root.is_none()), Value::Null));
