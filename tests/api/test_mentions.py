@@ -52,7 +52,7 @@ class Mentions(unittest.TestCase):
         self.assertEqual(self.get("me/timers")["timers"][0]["text"], MARKED)
         with closing(self.ann.connect(self.server)) as slack:
             slack.request("GET", "/api/conversations.history?channel=lobby", headers={"Authorization": f"Bearer {self.ann.token}"})
-            self.assertRegex(json.load(slack.getresponse())["messages"][0]["text"], r"^<@\w+> power is off, @crew, see `@max log`$")
+            self.assertRegex(json.load(slack.getresponse())["messages"][0]["text"], r"^<@\w+> power is off, <!subteam\^\w+\|@crew>, see `@max log`$")
         for form, expected in (("text", PLAIN), ("json", MARKED)):
             command = [PROGRAM, "client", "--connect", self.server.address, "--name", form, "--room", "lobby", "--history", "1", "--format", form]
             printed = subprocess.run(command, input="", env=ENV, check=True, capture_output=True, text=True).stdout
