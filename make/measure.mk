@@ -8,7 +8,7 @@ OLD =
 PROFILE = dist
 MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
 
-.PHONY: bench bench-peers bench-team growth history scale pages files-bench import-bench timers-bench sites-scale sites-bench
+.PHONY: bench bench-peers bench-team growth history scale pages files-bench import-bench timers-bench sites-scale sites-bench allocator-bench
 
 ##@ Measurements
 
@@ -20,6 +20,10 @@ bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, 
 
 bench-team: ## measure the delay for people with accounts, WebSocket and TLS, how many three servers carry, and the failover of a crowd
 	@MALLOC_ARENA_MAX=2 GLIBC_TUNABLES=glibc.malloc.tcache_count=0 $(MEASURE) -- bench team $(OPTIONS)
+
+allocator-bench: ## compare the memory for 8,000 people with the package's allocator variables and without them (Linux)
+	@cargo build --profile $(PROFILE) --locked --package roundtable --package roundtable-lab
+	@exec $(PYTHON) tests.long.allocator_bench "$${CARGO_TARGET_DIR:-target}/$(PROFILE)" $(OPTIONS)
 
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
 	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
