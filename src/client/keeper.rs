@@ -18,6 +18,7 @@ use log::debug;
 use super::shared::{Inner, State};
 use crate::backoff;
 use crate::error::StartError;
+use crate::network::host_names::pass_over;
 
 /// The first delay before a retry. Later delays double.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
@@ -198,6 +199,9 @@ fn attempt(inner: &Arc<Inner>, address: &str) -> Attempt {
         inner.step(|session| session.change_server(&reason));
         wait_for(inner, Duration::MAX, result)
     });
+    if matches!(answered, Some(Attempt::NotNow(_))) {
+        pass_over(address, &mut Vec::new());
+    }
     answered.unwrap_or(Attempt::Over(String::new()))
 }
 

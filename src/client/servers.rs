@@ -11,6 +11,7 @@ use crate::domain::content::ClusterStatus;
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest};
 use crate::domain::{Kind, Message};
 use crate::explain::{ServerAnswer, still_to_ask};
+use crate::network::host_names::pass_over;
 use crate::network::tls::ClientTls;
 use crate::threads::Threads;
 
@@ -30,18 +31,25 @@ pub(crate) struct Servers {
 
 impl Servers {
     /// Asks the servers in turn, until one answers or refuses for good. If none does, the error is the first refusal.
+    /// A name with several IP addresses counts as that many servers.
     pub(crate) fn ask<T>(
         &self,
         mut ask: impl FnMut(&str, Option<&ClientTls>) -> Result<T, QueryError>,
     ) -> Result<T, QueryError> {
         let (mut refused, mut failures) = (None, Vec::new());
         for address in &self.addresses {
-            match ask(address, self.tls.as_ref()) {
-                Err(QueryError::Refused(refusal)) if refusal.retryable => {
-                    refused.get_or_insert(refusal);
+            let mut tried = Vec::new();
+            loop {
+                match ask(address, self.tls.as_ref()) {
+                    Err(QueryError::Refused(refusal)) if refusal.retryable => {
+                        refused.get_or_insert(refusal);
+                    }
+                    Err(QueryError::Io(error)) => failures.push(format!("{address}: {error}")),
+                    other => return other,
                 }
-                Err(QueryError::Io(error)) => failures.push(format!("{address}: {error}")),
-                other => return other,
+                if !pass_over(address, &mut tried) {
+                    break;
+                }
             }
         }
         Err(refused.map_or_else(

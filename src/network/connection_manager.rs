@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -27,6 +27,7 @@ use super::deferred::{BATCH_BYTES, Deferred};
 use super::flusher::Flusher;
 use super::frames::{Blocks, Frames};
 use super::framing::Framing;
+use super::host_names;
 use super::outgoing::Overflow;
 use super::tcp_connection::{ConnectionSettings, Party, TCPConnection};
 use super::tls::PublicCertificate;
@@ -105,13 +106,17 @@ impl ConnectionManager {
     /// Blocks.
     pub fn connect_to(&self, ip: &str, port: u16) -> io::Result<Arc<TCPConnection>> {
         let mut last_error = io::Error::new(ErrorKind::NotFound, "the name has no address");
-        for address in (ip, port).to_socket_addrs()? {
-            match dial(address, CONNECT_TIMEOUT) {
-                Ok(socket) => return self.greet(socket, ip),
+        let mut handshake_error = None;
+        for address in host_names::resolve(ip, port)? {
+            let greeted = dial(address, CONNECT_TIMEOUT).map(|socket| self.greet(socket, ip));
+            host_names::record_dial(ip, address, matches!(greeted, Ok(Ok(_))));
+            match greeted {
+                Ok(Ok(conn)) => return Ok(conn),
+                Ok(Err(error)) => _ = handshake_error.get_or_insert(error),
                 Err(error) => last_error = error,
             }
         }
-        Err(last_error)
+        Err(handshake_error.unwrap_or(last_error))
     }
 
     /// [`connect_to`](Self::connect_to) for an address of the form `host:port`.

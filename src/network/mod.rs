@@ -60,6 +60,7 @@ pub mod udp_handler;
 pub mod interfaces;
 
 pub mod health_check;
+pub(crate) mod host_names;
 
 #[cfg(any(
     feature = "acme",
