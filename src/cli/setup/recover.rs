@@ -11,6 +11,7 @@
 //! The recovered chat has a new cluster id, so its servers refuse an old machine that returns.
 
 use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -72,6 +73,7 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         plan.note("An earlier recovery has restored the chat. Its last steps remain.".into());
         return plan.carry_out(args.consent, &own, || finish(&mut install, &key, original));
     }
+    must_be_movable(&install)?;
     let newest = copies::newest(&install, &key, &args.from)?;
     answers
         .iter()
@@ -174,6 +176,23 @@ fn must_be_stopped(other: &ClusterStatus, newest: &ChatCopy) -> Result<(), Start
         "still runs as a member of the old cluster; stop its server, and repeat this command"
     };
     Err(StartError::Other(format!("nothing was changed: {} {remedy}", other.node)))
+}
+
+/// Refuses a data folder that is a mount point. Only a rename replaces a folder in one step, and a mount point cannot be renamed.
+fn must_be_movable(install: &Installation) -> Result<(), StartError> {
+    let data = install.data();
+    // Linux compares the mounts before it looks for the file. Device numbers would miss a bind mount.
+    let probe = fs::rename(data.join("no-such-file"), copies::beside(install, "no-such-file"));
+    if data.is_symlink() || !probe.is_err_and(|error| error.kind() == ErrorKind::CrossesDevices) {
+        return Ok(());
+    }
+    let problem = format!(
+        "is a mount point, which cannot be renamed, so nothing was changed; stop the server, move the contents into a new folder {} with the same owner, set {} to that folder in {}, and repeat this command",
+        data.join("data").display(),
+        if install.is_package { "ROUNDTABLE_DATA" } else { "\"data\"" },
+        install.settings_file().display()
+    );
+    Err(StartError::Data { path: data, problem, source: None })
 }
 
 fn plan_for(newest: &ChatCopy) -> Plan {
