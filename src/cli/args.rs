@@ -15,6 +15,7 @@ pub(crate) mod client;
 mod cluster;
 mod connect;
 pub(crate) mod examples;
+mod layout;
 pub(crate) mod offline;
 pub(crate) mod user;
 
@@ -27,11 +28,7 @@ pub(crate) use user::{AccountCommand, AddOptions, UserOptions};
 /// What the program can do.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "roundtable", version, about, after_help = examples::EXAMPLES)]
-#[command(
-    disable_help_subcommand = true,
-    subcommand_required = true,
-    arg_required_else_help = true
-)]
+#[command(subcommand_required = true, arg_required_else_help = true)]
 #[command(mut_subcommands = old::add_options)]
 pub(crate) enum Command {
     /// Make this machine a complete chat, and print the link for its first admin
@@ -40,6 +37,9 @@ pub(crate) enum Command {
     /// Add this machine to a chat, and wait until it votes
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Join(Box<super::setup::JoinArgs>),
+    /// Do init or join if needed, and run the server in the foreground, as in a container
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    Run(Box<super::setup::RunArgs>),
     /// Bring the chat back on this machine after most others are lost
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     #[command(after_help = super::setup::RECOVER_EXAMPLES)]
@@ -66,7 +66,7 @@ pub(crate) enum Command {
     Top(ConnectArgs),
     /// List, add or remove members of the cluster
     #[command(after_help = examples::MEMBER_EXAMPLES)]
-    #[command(subcommand_required = true, disable_help_subcommand = true)]
+    #[command(subcommand_required = true)]
     #[command(mut_subcommands = with_consent)]
     Member {
         /// Which of these.
@@ -100,7 +100,7 @@ pub(crate) enum Command {
     Invite(super::invite::InviteArgs),
     /// List the automatic backups, make one now, or try a restore
     #[cfg(feature = "replicated-log")]
-    #[command(subcommand, disable_help_subcommand = true)]
+    #[command(subcommand)]
     Backups(super::backups::BackupsCommand),
     /// Let the chat order its public certificates, and show them
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
@@ -132,7 +132,7 @@ pub(crate) enum Command {
     },
     /// Create the secret key of a cluster
     #[command(after_help = examples::KEY_EXAMPLES)]
-    #[command(subcommand_required = true, disable_help_subcommand = true)]
+    #[command(subcommand_required = true)]
     Key {
         /// What to do with it.
         #[command(subcommand)]
@@ -140,6 +140,8 @@ pub(crate) enum Command {
     },
     #[cfg(feature = "import")]
     Import(super::import::ImportArgs),
+    #[command(flatten)]
+    About(super::about::AboutCommand),
 }
 
 impl Command {
@@ -155,6 +157,8 @@ impl Command {
         match &mut command {
             #[cfg(all(feature = "replicated-log", feature = "tls"))]
             Self::Init(it) => it.given = Given::of(given),
+            #[cfg(all(feature = "replicated-log", feature = "tls"))]
+            Self::Run(args) => args.note_given(given),
             Self::Server(it) => {
                 it.given = Given::of(given);
                 let refuse = |problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem);
@@ -194,7 +198,7 @@ fn with_consent(command: clap::Command) -> clap::Command {
 
 /// All commands and options of the program, for a manual or for completion in a shell.
 pub fn definition() -> clap::Command {
-    Command::command()
+    layout::arrange(Command::command())
 }
 
 /// How output looks.

@@ -41,7 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 const LOOK: Duration = Duration::from_millis(200);
 
 // A doc comment would become the description of each command.
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct DomainArgs {
     /// The chat's name in the DNS. The servers get and renew certificates for it and for their own names, on port 443
     #[arg(long, value_name = "NAME", value_parser = domain, help_heading = HEADING)]
@@ -110,7 +110,6 @@ impl DomainArgs {
 
 /// The options of `roundtable certificates`.
 #[derive(clap::Args, Clone, Debug)]
-#[command(disable_help_subcommand = true)]
 pub(crate) struct CertificatesArgs {
     #[command(subcommand)]
     pub(super) what: Option<Action>,

@@ -1,4 +1,4 @@
-//! Finds servers, by `--connect` or by discovery, and connects a client.
+//! Finds servers, by `--connect`, by discovery or in this machine's installation, and connects a client.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crossbeam_channel::unbounded;
+use parking_lot::Mutex;
 
 use super::args::{ClientOptions, ConnectArgs};
 use super::output::say;
@@ -32,6 +33,25 @@ const NAMED_ONLY: &str = "a password is sent only to a server that you name";
 pub(super) const NO_ROOM: &str = "\n";
 /// How long a command waits to learn the servers' version.
 const VERSION_WAIT: Duration = Duration::from_secs(2);
+
+/// Options for which discovery has found nothing, with their completion from the installation. A command looks for its servers several
+/// times, and must get the same ones.
+static INSTALLED: Mutex<Option<(ConnectArgs, ConnectArgs)>> = Mutex::new(None);
+
+/// `args` with the addresses and the key of this machine's installation, if [`Servers::locate`] has fallen back on that.
+pub(super) fn installed(args: &ConnectArgs) -> Option<ConnectArgs> {
+    let (typed, completed) = INSTALLED.lock().clone()?;
+    (typed == *args).then_some(completed)
+}
+
+/// The key that was given, or else that of the installation which the command uses.
+#[cfg(feature = "tls")]
+pub(super) fn operator_key(args: &ConnectArgs) -> Result<Option<crate::domain::Key>, StartError> {
+    match args.key()? {
+        None if Servers::locate(args).is_ok() => installed(args).as_ref().unwrap_or(args).key(),
+        given => Ok(given),
+    }
+}
 
 /// Warns if all live servers run a later release than this command.
 pub(super) fn warn_if_older(status: &ClusterStatus) {
@@ -72,8 +92,10 @@ impl Servers {
         statuses.recv_timeout(VERSION_WAIT).ok()
     }
 
-    /// The servers from `--connect`, or else the first ones found by discovery. With a key, they must prove that they have it, too.
+    /// The servers from `--connect`, or else the first ones found by discovery, or else those of the installation.
+    /// With a key, they must prove that they have it, too.
     pub(super) fn locate(args: &ConnectArgs) -> Result<Self, StartError> {
+        let args = &installed(args).unwrap_or_else(|| args.clone());
         let (mut addresses, tls) = (args.addresses()?, args.tls()?);
         if !addresses.is_empty() {
             return Ok(Self { addresses, tls });
@@ -92,6 +114,15 @@ impl Servers {
             if addresses.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         if addresses.is_empty() {
+            #[cfg(all(feature = "replicated-log", feature = "tls"))]
+            match super::setup::with_installation(args) {
+                Ok(Some(completed)) => {
+                    *INSTALLED.lock() = Some((args.clone(), completed.clone()));
+                    return Self::locate(&completed);
+                }
+                Ok(None) => {}
+                Err(error) => warn(&format!("this machine's installation is left out: {error}")),
+            }
             return Err(StartError::Other(format!(
                 "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT",
                 args.cluster.as_str()
@@ -124,7 +155,10 @@ pub(super) fn failure(error: &impl Display, operator: &Operator, list: &str) -> 
 /// cluster have its key or fingerprint. A guest needs no address, since the secret of a new session is worthless elsewhere.
 fn may_log_in(args: &ConnectArgs) -> Result<bool, StartError> {
     let is_pinned = args.tls.is_some_and(|trust| trust.is_of_cluster());
-    Ok(is_pinned || !args.addresses()?.is_empty() || args.key()?.is_some())
+    Ok(is_pinned
+        || installed(args).is_some()
+        || !args.addresses()?.is_empty()
+        || args.key()?.is_some())
 }
 
 /// A connected client that has not joined a room yet. At a terminal it asks the user for a password if one is needed.

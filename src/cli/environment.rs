@@ -21,11 +21,16 @@ const OTHERS: [&str; 8] = [
     "ROUNDTABLE_SERVERS",
 ];
 
+/// The variable for the option `--long`.
+pub(super) fn variable_of(long: &str) -> String {
+    format!("{PREFIX}{}", long.to_uppercase().replace('-', "_"))
+}
+
 /// Adds a variable to each option of `command` and its subcommands that takes a value.
 pub(super) fn with_variables(command: Command) -> Command {
     command.mut_subcommands(with_variables).mut_args(|arg| {
         let long = arg.get_long().filter(|_| arg.get_action().takes_values());
-        match long.map(|long| format!("{PREFIX}{}", long.to_uppercase().replace('-', "_"))) {
+        match long.map(variable_of) {
             Some(variable) => arg.env(variable).hide_env(true),
             None => arg,
         }

@@ -2,7 +2,7 @@
 
 use super::Outcome;
 use super::args::ConnectArgs;
-use super::connect::Servers;
+use super::connect::{Servers, operator_key};
 use super::join_token::{JoinToken, LASTS};
 use super::output::{note, say};
 use crate::client::fetch_status;
@@ -35,7 +35,7 @@ pub struct InviteArgs {
 /// Asks a server for the addresses of all of them, and prints the invitation.
 pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let args = &invite.connect;
-    let Some(key) = args.key()? else {
+    let Some(key) = operator_key(args)? else {
         let problem = "an invitation needs the key of the cluster: --key-file FILE";
         return Err(StartError::Usage(problem.into()));
     };

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::connect::Servers;
+use super::output::quoted;
 use crate::client::QueryError;
 use crate::client::fetch_status;
 use crate::client::status_query::ask;
@@ -97,14 +98,6 @@ impl JoinToken {
             .filter(|(key, _)| self.is_of(key))
             .ok_or_else(|| std::io::Error::other("the server has sent no valid key"))?)
     }
-}
-
-/// `word` as a shell needs it.
-pub(super) fn quoted(word: &str) -> String {
-    if word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:@/".contains(c)) {
-        return word.into();
-    }
-    format!("'{}'", word.replace('\'', "'\\''"))
 }
 
 impl FromStr for JoinToken {

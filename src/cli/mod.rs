@@ -27,6 +27,7 @@ pub mod command;
 
 pub mod interactive;
 
+mod about;
 #[cfg(feature = "import")]
 pub(crate) mod archive;
 mod audit;
@@ -63,6 +64,7 @@ mod settings;
 mod setup;
 #[cfg(feature = "sites")]
 mod site;
+mod slips;
 #[cfg(feature = "replicated-log")]
 mod source;
 mod top;
@@ -109,7 +111,13 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     if let Err(error) = laboratory::pass_on(&words) {
         return ExitCode::from(failure(&error) as u8);
     }
-    run_parsed(words, args::definition(), Command::read, execute)
+    let code = run_parsed(words.clone(), args::definition(), Command::read, execute);
+    if code != ExitCode::SUCCESS
+        && let Some(meant) = slips::meant_by(&words)
+    {
+        note!("Did you mean: {}", visible_lines(&meant));
+    }
+    code
 }
 
 /// [Parses](parse) `words`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
@@ -238,6 +246,7 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
             logging::finish(None);
             Ok(Outcome::Done)
         }
+        Command::About(command) => about::run(command),
         Command::Client(args) => client(args),
         Command::Status(args) => status::run(&args),
         Command::Explain { args, check } => explain::report(&args, check),
@@ -250,6 +259,8 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::Init(args) => setup::init(&args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Join(args) => setup::join(&args),
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        Command::Run(args) => setup::run(*args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Recover(args) => setup::recover(&args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]

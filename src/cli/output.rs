@@ -34,6 +34,14 @@ pub fn json_line(value: &impl Serialize) -> String {
     visible_json(&serde_json::to_string(value).unwrap_or_default()).into_owned() + "\n"
 }
 
+/// `word` as a shell needs it.
+pub(super) fn quoted(word: &str) -> String {
+    if word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:@/".contains(c)) {
+        return word.into();
+    }
+    format!("'{}'", word.replace('\'', "'\\''"))
+}
+
 /// Writes `words` to standard output and flushes it.
 pub fn print(words: Arguments) {
     write(&mut std::io::stdout().lock(), words);

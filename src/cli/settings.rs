@@ -43,7 +43,7 @@ Examples:
 
 /// The options of `roundtable settings`.
 #[derive(clap::Args, Clone, Debug)]
-#[command(after_help = EXAMPLES, disable_help_subcommand = true)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct SettingsArgs {
     #[command(subcommand)]
     what: Option<SettingsCommand>,

@@ -13,8 +13,8 @@ use clap::Args;
 use super::args::offline::{Choice, SourceOptions};
 use super::certificates::DomainArgs;
 use super::connect::Servers;
-use super::join_token::{JoinToken, LASTS, no_tls, quoted, random_token};
-use super::output::say;
+use super::join_token::{JoinToken, LASTS, no_tls, random_token};
+use super::output::{quoted, say};
 use super::restore::{RestoreArgs, local_ms, restore};
 use super::user::{INVITATION_MS, SEND_LINK};
 use super::{Outcome, page_link, warn};
@@ -40,21 +40,27 @@ use crate::visible::visible;
 
 mod changes;
 mod copies;
+mod foreground;
 mod installation;
+mod local;
 mod machine;
 mod places;
 mod reach;
 mod recover;
 mod relocation;
+mod run;
 mod service;
 mod site;
 mod trust;
 mod voters;
 
 use installation::Installation;
+pub(super) use local::with_installation;
 use machine::MachineArgs;
 pub(super) use recover::recover;
 pub(crate) use recover::{RECOVER_EXAMPLES, RecoverArgs};
+pub(crate) use run::RunArgs;
+pub(super) use run::run;
 
 /// How long a step may go without success. Catching up has no limit while the server is connected.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -105,14 +111,21 @@ pub(crate) struct JoinArgs {
     /// What `roundtable init` or `roundtable invite --server` has printed
     #[arg(env = "ROUNDTABLE_JOIN_TOKEN", hide_env_values = true)]
     token: String,
+    #[command(flatten)]
+    options: JoinOptions,
+    #[command(flatten)]
+    machine: MachineArgs,
+}
+
+// What a machine joins as. A doc comment would become the description of each command.
+#[derive(Args, Clone, Debug)]
+struct JoinOptions {
     /// Begin a new site of the chat with this name, instead of joining the token's cluster
     #[arg(long, value_name = "NAME", value_parser = name::new_user)]
     site: Option<Name>,
     /// Take the place of the dead server with this id, which is removed
     #[arg(long, value_name = "ID", value_parser = name::server::<NodeId>, conflicts_with = "site")]
     replace: Option<NodeId>,
-    #[command(flatten)]
-    machine: MachineArgs,
 }
 
 pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
@@ -120,7 +133,7 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         return Err(StartError::Usage("--chat and --generation need --restore".into()));
     }
     let plan = args.domain.plan()?;
-    let mut install = Installation::for_setup(args.machine.dir.as_deref())?;
+    let mut install = Installation::for_setup(&args.machine)?;
     // The variable of this flag may still name the key of another cluster.
     let of_backup =
         args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
@@ -157,11 +170,16 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         .as_ref()
         .map(|from| restore_into(&mut install, from, args, &key))
         .transpose()?;
+    let is_founding =
+        !install.has_data() && install.get("bootstrap-expect").as_deref() == Some("1");
     let own = start(&install, &key)?;
     if !install.is_new() {
         warn_of_old_server(&own)?;
     }
     settle(&mut install, &key, &own)?;
+    if waiting.is_none() && !install.is_package {
+        say_which_chat(&install, is_founding);
+    }
     if waiting.is_some() || !install.is_new() {
         changes::note_waiting(&own, waiting.unwrap_or_default())?;
         changes::apply_to_chat(&install, &own, typed)?;
@@ -174,6 +192,16 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         relocation::check_chat_address(&own, &former);
     }
     places::confirm(&install, &own).and(trusted).map(|()| outcome)
+}
+
+/// `init --dir` is also the command for a restart, so a wrong folder must not go unnoticed.
+fn say_which_chat(install: &Installation, is_new: bool) {
+    let folder = install.folder.display();
+    if is_new {
+        say!("Made a NEW, empty chat, because {folder} had none.");
+    } else {
+        say!("This is the existing chat in {folder}.");
+    }
 }
 
 /// Warns if the running server has another version than this command, or a chat that was recovered elsewhere.
@@ -240,16 +268,16 @@ fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
 
 pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     let token: JoinToken = args.token.parse().map_err(|it: &str| StartError::Usage(it.into()))?;
-    let mut install = Installation::for_setup(args.machine.dir.as_deref())?;
+    let mut install = Installation::for_setup(&args.machine)?;
     let (known, others) = (install.key()?, token.servers()?);
     if known.as_ref().is_some_and(|key| !token.is_of(key)) {
         return Err(install.of_another_chat());
     }
     let status = others.ask(|address, tls| fetch_status(address, "", tls))?;
-    if let Some(name) = &args.site {
+    if let Some(name) = &args.options.site {
         site::check(name, &status, install.is_new())?;
     }
-    let acme = status.operation.acme.as_ref().filter(|_| args.site.is_none());
+    let acme = status.operation.acme.as_ref().filter(|_| args.options.site.is_none());
     let machine = args.machine.under(acme.map(|it| &*it.domain), &install);
     // All that can be checked without the key comes before the token is used up.
     let known = known.filter(|_| !install.is_new());
@@ -261,12 +289,12 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     }
     let id = install.id()?;
     // A machine with the id of the dead one takes its place anyway.
-    let replaced = args.replace.as_ref().filter(|old| **old != id);
+    let replaced = args.options.replace.as_ref().filter(|old| **old != id);
     if let Some(old) = replaced {
         voters::may_replace(&others, old, known.is_some())?;
     }
     let runs = |it: &ServerStatus| it.id == id && it.state != Liveness::Dead;
-    if args.site.is_none()
+    if args.options.site.is_none()
         && (known.is_none() || install.changes("id"))
         && status.servers.iter().any(runs)
     {
@@ -278,12 +306,12 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     } else {
         let attempt = random_token()?;
         let (key, shared) = patiently(|| token.redeem(&others, &id, &attempt))?;
-        install.adopt(if args.site.is_some() { site::settings(shared) } else { shared })?;
+        install.adopt(if args.options.site.is_some() { site::settings(shared) } else { shared })?;
         key
     };
     changes::apply_to_machine(&mut install, &machine, Shared::new())?;
     #[cfg(feature = "sites")]
-    if let Some(name) = &args.site {
+    if let Some(name) = &args.options.site {
         return site::begin(name, install, &key, (others, &status));
     }
     let others = Servers { tls: Some(ClientTls::with_key(&key).map_err(no_tls)?), ..others };
@@ -454,7 +482,7 @@ fn conclude(install: &Installation, own: &Servers) -> Outcome {
         install.settings_file().display()
     );
     changes::remind(own);
-    if !install.is_package {
+    if !install.is_package && !install.belongs_to_run() {
         say!(
             "After a reboot, run: roundtable init --dir {}",
             quoted(&install.folder.to_string_lossy())

@@ -25,8 +25,12 @@ const PAGES_MAX: usize = 1000;
 
 /// Prints the first answer of the servers, or the result of a check.
 pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
-    let servers = Servers::locate(&args.connect)?;
+    let mut servers = Servers::locate(&args.connect)?;
     if let Some(wanted) = args.check {
+        if super::connect::installed(&args.connect).is_some() {
+            // A probe on a server's machine asks about that server.
+            servers.addresses.truncate(1);
+        }
         // No room has this name, so the answer is short. A health check runs every few seconds and needs no list of rooms.
         let check = |address: &str, tls: Option<&ClientTls>| {
             as_wanted(&fetch_status_of_room(address, NO_ROOM, tls)?, wanted)

@@ -106,3 +106,46 @@ fn no_line_of_the_examples_is_too_long() {
         text.lines().for_each(|line| assert!(line.chars().count() < 100, "{line}"));
     }
 }
+
+fn help_of(words: &str) -> String {
+    args::definition().try_get_matches_from(words.split(' ')).unwrap_err().to_string()
+}
+
+#[test]
+fn the_main_help_lists_each_command_once() {
+    let (mut program, help) = (args::definition(), help_of("roundtable help"));
+    program.build();
+    for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {
+        assert_eq!(help.matches(&format!("\n  {} ", command.get_name())).count(), 1, "{command}");
+    }
+    assert!(help.contains("Examples:\n  roundtable init"), "{help}");
+}
+
+#[test]
+fn a_flag_is_shown_only_where_it_is_used_and_accepted_everywhere() {
+    assert!(help_of("roundtable help user add").contains("--mail"));
+    assert!(!help_of("roundtable user list --help").contains("--mail"));
+    for words in ["roundtable user --format json add bob", "roundtable user add bob --format json"]
+    {
+        let parsed = parse(words.split(' ').map(Into::into), args::definition(), Command::read);
+        assert!(matches!(parsed, Ok(Command::User(user)) if user.format == args::Format::Json));
+    }
+}
+
+#[test]
+fn a_slip_names_the_command_that_was_meant() {
+    for (typed, meant) in [
+        ("backup now", Some("backups now")),
+        ("backup now --connect a:1", Some("backups now")),
+        ("backup try /backups", Some("backups try /backups")),
+        ("backup data/n1", None),
+        ("invite bob", Some("user add bob --invite")),
+        ("invite --connect a:1 Bob Smith", Some("user add 'Bob Smith' --invite")),
+        ("invite bob@example.org", Some("user add NAME --mail bob@example.org")),
+        ("invite server", Some("invite --server")),
+        ("invite --connect a:1", None),
+    ] {
+        let words: Vec<_> = format!("roundtable {typed}").split(' ').map(Into::into).collect();
+        assert_eq!(slips::meant_by(&words), meant.map(|meant| format!("roundtable {meant}")));
+    }
+}

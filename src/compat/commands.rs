@@ -18,9 +18,22 @@ use crate::cli::{self, Outcome};
 use crate::config::old;
 use crate::error::StartError;
 
+/// The released tree has no `init`.
+const EXAMPLES: &str = "\
+Examples:
+  roundtable server --id n1         start a server; others find it by broadcast
+  roundtable client --name alice    chat in the lobby
+  roundtable status                 show the status of the cluster
+  roundtable explain                diagnose the cluster
+
+Most options can also be set in the environment: --listen is ROUNDTABLE_LISTEN.
+Exit codes: 0 done, 1 failed while running, 2 wrong usage.
+Demos, simulations and benchmarks are in the program roundtable-lab.
+The manual is in docs/; when something fails, see docs/troubleshooting.md.";
+
 /// A fault-tolerant distributed chat.
 #[derive(Debug, Parser)]
-#[command(name = "roundtable", version, about, after_help = examples::EXAMPLES)]
+#[command(name = "roundtable", version, about, after_help = EXAMPLES)]
 #[command(
     disable_help_subcommand = true,
     subcommand_required = true,

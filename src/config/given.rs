@@ -41,6 +41,12 @@ impl Given {
         self.0.entry(flag.into()).or_insert((value, false));
     }
 
+    /// Forgets the flags that are not `wanted`.
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
+        self.0.retain(|flag, _| wanted(flag));
+    }
+
     /// The value of `flag` as it was given.
     pub(super) fn get(&self, flag: &str) -> Option<&str> {
         self.0.get(flag).map(|it| &*it.0)

@@ -2,10 +2,11 @@
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  roundtable server --id n1         start a server; others find it by broadcast
-  roundtable client --name alice    chat in the lobby
-  roundtable status                 show the status of the cluster
-  roundtable explain                diagnose the cluster
+  roundtable init --admin alice       make this machine a chat; without the package, add --dir DIR
+  roundtable join TOKEN               add a second or third machine
+  roundtable user add bob --invite    print an invitation for bob
+  roundtable explain                  diagnose the chat
+  roundtable help user add            show the flags of a command
 
 Most options can also be set in the environment: --listen is ROUNDTABLE_LISTEN.
 Exit codes: 0 done, 1 failed while running, 2 wrong usage.

@@ -17,7 +17,7 @@ use crate::input::{duration, has_unit_m, keyword, name};
 
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]
-#[command(subcommand_required = true, disable_help_subcommand = true)]
+#[command(subcommand_required = true)]
 #[command(mut_subcommands = super::with_consent)]
 pub(crate) struct UserOptions {
     /// Where the servers are.

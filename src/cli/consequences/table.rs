@@ -56,7 +56,10 @@ fn of_move(
 pub(in crate::cli) fn row_of(command: &Command) -> Row {
     match command {
         Command::Server(_) | Command::Client(_) | Command::Status(_) | Command::Top(_) => HARMLESS,
-        Command::Explain { .. } | Command::Audit(_) | Command::Verify { .. } => HARMLESS,
+        Command::Explain { .. }
+        | Command::Audit(_)
+        | Command::About(_)
+        | Command::Verify { .. } => HARMLESS,
         // It replaces only an earlier copy of the same folder.
         Command::Backup(_) => HARMLESS,
         Command::Key { what: KeyCommand::Create { .. } } => HARMLESS,
@@ -79,7 +82,7 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         Command::Backups(command) => of_backups(command),
         // `init --restore` refuses a folder with data, and `join --replace` a server that runs.
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
-        Command::Init(_) | Command::Join(_) => OF_SETTINGS,
+        Command::Init(_) | Command::Join(_) | Command::Run(_) => OF_SETTINGS,
         // It makes its plan itself, from the copies that it finds.
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Recover(_) => Ok(None),

@@ -11,13 +11,16 @@ use std::fs::{self, DirBuilder, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Parser as _;
 use serde_json::Value;
 
-use super::machine::machine_name;
+use super::foreground::Foreground;
+use super::machine::{MachineArgs, machine_name};
 use super::service;
 use crate::cli::args::Command;
+use crate::cli::environment::variable_of;
 use crate::cli::output::say;
 use crate::cli::server::authority_ranges;
 use crate::cli::text_of;
@@ -35,11 +38,16 @@ use crate::storage::files::if_present;
 
 const PACKAGE_FOLDER: &str = "/etc/roundtable";
 const PACKAGE_DATA: &str = "/var/lib/roundtable";
+/// The file in which `roundtable run` records the flags that it has applied.
+pub(super) const RUN_FLAGS: &str = "run-flags.json";
 
 /// See the module. Changes stay in memory until they are [saved](Self::save).
+#[derive(Default)]
 pub(super) struct Installation {
     pub(super) folder: PathBuf,
     pub(super) is_package: bool,
+    /// Runs the server, if the command is `roundtable run`.
+    pub(super) foreground: Option<Arc<Foreground>>,
     /// The settings as they were found: the lines of `local.env`, or the fields of `settings.json`.
     lines: Vec<String>,
     fields: BTreeMap<String, Value>,
@@ -49,7 +57,7 @@ pub(super) struct Installation {
     files: BTreeMap<PathBuf, String>,
     is_new: bool,
     /// Keeps a second `init` or `join` out.
-    _lock: File,
+    _lock: Option<File>,
 }
 
 pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> StartError + use<> {
@@ -62,7 +70,7 @@ pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> StartError + use<> 
 }
 
 fn assignment(flag: &str) -> String {
-    format!("ROUNDTABLE_{}=", flag.to_uppercase().replace('-', "_"))
+    variable_of(flag) + "="
 }
 
 impl Installation {
@@ -79,19 +87,22 @@ impl Installation {
         DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(&failed)?;
         let lock = File::open(folder).map_err(&failed)?;
         if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
-            return Err(failed(io::Error::other("another process is working in it")));
+            let remedy = if folder.join(RUN_FLAGS).exists() {
+                "; stop its container, or roundtable run, first"
+            } else {
+                ""
+            };
+            return Err(failed(io::Error::other(format!(
+                "another process is working in it{remedy}"
+            ))));
         }
-        let (lines, fields, changes, files) = Default::default();
         let folder = folder.canonicalize().map_err(failed)?;
         let mut install = Self {
             folder,
             is_package: dir.is_none(),
-            lines,
-            fields,
-            changes,
-            files,
             is_new: true,
-            _lock: lock,
+            _lock: Some(lock),
+            ..Self::default()
         };
         install.read().map_err(unusable(&install.settings_file()))?;
         install.follow_move()?;
@@ -109,9 +120,28 @@ impl Installation {
         Ok(install)
     }
 
+    /// Reads the installation in `dir`, or else that of the package, without locking or creating anything. `None` if it is not set up.
+    pub(super) fn inspect(dir: Option<&Path>) -> Result<Option<Self>, StartError> {
+        let folder = dir.unwrap_or(Path::new(PACKAGE_FOLDER)).into();
+        let mut install =
+            Self { folder, is_package: dir.is_none(), is_new: true, ..Self::default() };
+        install.read().map_err(unusable(&install.settings_file()))?;
+        Ok((!install.is_new).then_some(install))
+    }
+
+    /// [Opens](Self::open) the installation that `machine` names.
+    pub(super) fn of_machine(machine: &MachineArgs) -> Result<Self, StartError> {
+        Ok(Self { foreground: machine.foreground.clone(), ..Self::open(machine.dir.as_deref())? })
+    }
+
+    /// Whether `roundtable run` starts this machine's server.
+    pub(super) fn belongs_to_run(&self) -> bool {
+        self.foreground.is_some() || self.folder.join(RUN_FLAGS).exists()
+    }
+
     /// [Opens](Self::open) the installation for `init` or `join`.
-    pub(super) fn for_setup(dir: Option<&Path>) -> Result<Self, StartError> {
-        let install = Self::open(dir)?;
+    pub(super) fn for_setup(machine: &MachineArgs) -> Result<Self, StartError> {
+        let install = Self::of_machine(machine)?;
         if !install.is_new {
             say!("This machine is set up already.");
         }
@@ -330,7 +360,7 @@ impl Installation {
 }
 
 /// Writes a file that only its owner can read, whole or not at all.
-fn write(path: &Path, text: &str) -> Result<(), StartError> {
+pub(super) fn write(path: &Path, text: &str) -> Result<(), StartError> {
     let write = || {
         let folder = path.parent().unwrap_or(path);
         let mut file = tempfile::NamedTempFile::new_in(folder)?;

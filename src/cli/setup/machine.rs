@@ -2,9 +2,11 @@
 
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::Args;
 
+use super::foreground::Foreground;
 use super::{FOUNDERS, Installation};
 use crate::config::is_loopback;
 use crate::domain::NodeId;
@@ -35,6 +37,9 @@ pub(super) struct MachineArgs {
     /// Private key of --tls-cert (PEM)
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     tls_key: Option<PathBuf>,
+    /// Set by `roundtable run`.
+    #[arg(skip)]
+    pub(super) foreground: Option<Arc<Foreground>>,
 }
 
 impl MachineArgs {

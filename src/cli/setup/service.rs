@@ -1,4 +1,4 @@
-//! Starts the server of a [`Installation`]: as the package's service, or as a process that outlives this one.
+//! Starts the server of a [`Installation`]: as the package's service, as a process that outlives this one, or in the foreground.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -64,6 +64,9 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
     if install.is_package {
         return start_unit(install);
     }
+    if let Some(server) = &install.foreground {
+        return server.start(install, answers);
+    }
     if answers() {
         return Ok(());
     }
@@ -127,6 +130,9 @@ fn cause_in(log: &str) -> String {
 pub(super) fn stop(install: &Installation) -> Result<(), StartError> {
     if install.is_package {
         return run(Command::new("systemctl").args(["stop", NAME]));
+    }
+    if let Some(Err(error)) = install.foreground.as_ref().map(|server| server.stop()) {
+        crate::cli::warn(&error.to_string());
     }
     let runs = || running_pid(install).is_some();
     if let Some(pid) = running_pid(install) {

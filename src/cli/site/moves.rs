@@ -34,7 +34,7 @@ const LOOKS_MAX: usize = 30;
 
 /// The options of `roundtable room`.
 #[derive(Args, Clone, Debug)]
-#[command(subcommand_required = true, disable_help_subcommand = true)]
+#[command(subcommand_required = true)]
 pub(crate) struct RoomArgs {
     #[command(subcommand)]
     pub(crate) action: RoomAction,
