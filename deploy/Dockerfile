@@ -24,13 +24,15 @@ RUN cargo build --profile dist --locked --bin roundtable
 # ---- runs it
 FROM ${BASE_IMAGE}
 # The server checks the certificates of push services against these. Another base image may have them already.
+# Debian removes old versions of a package, so a pinned one would break the build.
+# hadolint ignore=DL3008
 RUN test -s /etc/ssl/certs/ca-certificates.crt \
     || { apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*; }
 # Numbers, since Kubernetes cannot know that a name is not root's.
 RUN groupadd --gid 10001 roundtable \
     && useradd --uid 10001 --gid 10001 --no-log-init --no-create-home --home-dir /nonexistent \
         --shell /usr/sbin/nologin roundtable \
-    && install --directory --owner 10001 --group 10001 --mode 0750 /data
+    && install --directory --owner 10001 --group 10001 --mode 0750 /data /backups
 COPY --from=builder /build/target/dist/roundtable /usr/local/bin/roundtable
 # Inside a container the loopback is nobody else's.
 ENV ROUNDTABLE_LISTEN=0.0.0.0:7001

@@ -3,7 +3,7 @@
 # Before that, once, the key by which the servers know each other:
 #   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
-# docs/operate/containers.md says what to change, how to roll and how to add a server.
+# docs/operate/kubernetes.md says what to change, how to roll and how to add a server.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1
@@ -29,6 +29,17 @@ spec:
   selector: { app.kubernetes.io/name: roundtable }
   ports:
     - { name: roundtable, port: 7001, targetPort: roundtable }
+---
+# For browsers. The servers do TLS themselves. Close the chat to guests before you give this service the type LoadBalancer.
+apiVersion: v1
+kind: Service
+metadata:
+  name: roundtable-web
+  labels: { app.kubernetes.io/name: roundtable }
+spec:
+  selector: { app.kubernetes.io/name: roundtable }
+  ports:
+    - { name: https, port: 443, targetPort: roundtable }
 ---
 # Nodes are drained one server at a time.
 apiVersion: policy/v1
@@ -118,6 +129,12 @@ spec:
             # An eighth of the volume below, so that one account cannot fill it. Raise both together.
             - name: ROUNDTABLE_FILE_QUOTA
               value: 256MiB
+            # Beside the data folder, on each pod's volume. A bucket also survives the loss of all volumes.
+            - name: ROUNDTABLE_BACKUP_TO
+              value: /data/backups
+            # For `backups try`.
+            - name: TMPDIR
+              value: /data
           # A long log may take its time.
           startupProbe:
             exec: { command: [roundtable, status, --check, alive, --connect, "127.0.0.1:7001"] }

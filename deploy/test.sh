@@ -4,10 +4,7 @@
 #
 #   usage: deploy/test.sh PROGRAM          DESIGN=ring deploy/test.sh PROGRAM is another design than raft
 #
-# Needs a Docker engine and docker compose. It pulls the image that the Dockerfile runs on, or, where no registry is in
-# reach, makes it with Debian's `debootstrap` (as root) and gives it the name that the Dockerfile uses; it stays, for
-# the next time. The image that the Dockerfile compiles with is not used: in its place stands one whose `cargo` hands over
-# PROGRAM, which has to be compiled for Debian 12. Everything else is the Dockerfile as it is.
+# Needs a Docker engine and docker compose. image.sh makes the image from PROGRAM.
 #
 # All that it makes has its own name, roundtable-test-PID, and goes at the end.
 set -euo pipefail
@@ -69,8 +66,7 @@ cleanup() {
     docker ps --all --quiet --filter "name=$project" | xargs -r docker rm --force --volumes
     docker network ls --quiet --filter "name=$project" | xargs -r docker network rm
     docker volume ls --quiet --filter "name=$project" | xargs -r docker volume rm
-    docker rmi --force "$project" "$project-compiler"
-    docker image prune --force --filter "label=roundtable.test=$project"
+    docker rmi --force "$project"
     wait
     rm -rf "$temp"
 } >/dev/null 2>&1
@@ -79,41 +75,8 @@ trap 'exit 130' INT TERM
 
 # ---------------------------------------------------------------- images
 
-make_base() {
-    docker image inspect "$base" >/dev/null 2>&1 && return
-    timeout 120 docker pull --quiet "$base" >/dev/null 2>&1 && return
-    say "no registry is in reach: debootstrap makes $base"
-    command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
-    quietly debootstrap --variant=minbase --include=ca-certificates bookworm "$temp/base"
-    # What the slim image leaves out, too.
-    rm -rf "$temp"/base/var/cache/apt/* "$temp"/base/var/lib/apt/lists/* \
-        "$temp"/base/usr/share/{doc,man,info,locale}
-    tar --directory "$temp/base" --create . | docker import - "$base" >/dev/null
-    rm -rf "$temp/base"
-}
-
-# An image where the Dockerfile finds a `cargo`, which takes the one command that stands there.
-make_compiler() {
-    mkdir "$temp/compiler"
-    cp "$program" "$temp/compiler/roundtable"
-    cat >"$temp/compiler/cargo" <<'CARGO'
-#!/bin/sh
-set -eu
-[ "$*" = "build --profile dist --locked --bin roundtable" ] && [ -f Cargo.lock ] && [ -f src/main.rs ]
-mkdir -p target/dist
-cp /roundtable target/dist/
-CARGO
-    chmod 755 "$temp"/compiler/*
-    # Layers that were built on it have its label, too.
-    printf 'FROM %s\nLABEL roundtable.test=%s\nCOPY cargo /usr/local/bin/\nCOPY roundtable /\n' "$base" "$project" \
-        >"$temp/compiler/Dockerfile"
-    quietly docker build --tag "$project-compiler" "$temp/compiler"
-}
-
 make_images() {
-    make_base
-    make_compiler
-    quietly docker build --file deploy/Dockerfile --build-arg "RUST_IMAGE=$project-compiler" --tag "$project" .
+    quietly deploy/image.sh "$program" "$project"
     docker run --rm --network none --entrypoint test "$project" -s /etc/ssl/certs/ca-certificates.crt ||
         fail "the image trusts no certificate authority, so it cannot push"
     docker image inspect --format 'user {{.Config.User}}, stop signal {{.Config.StopSignal}}, {{.Size}} bytes' \

@@ -1,0 +1,185 @@
+"""Follows docs/operate/containers.md with Docker. A machine is a Compose project, and all share one network without a way out.
+
+Docker publishes no port of such a network, so an idle container holds each machine's address, and forwards the ports that
+compose.yaml publishes. That needs root and iptables.
+"""
+
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+
+from tests.harness.browser import DIRECT, PASSWORD, Browser, Case, chromium_options
+from tests.harness.servers import ENV, ROOT, until
+
+IMAGE = os.environ["IMAGE"]
+PAGE = (ROOT / "docs/operate/containers.md").read_text()
+NETWORK = f"roundtable-team-{os.getpid()}"
+PATIENCE = 240
+
+
+def shell(script, folder=None, check=True):
+    done = subprocess.run(["bash", "-ec", script], cwd=folder, env=ENV | {"ROUNDTABLE_IMAGE": IMAGE}, check=False, timeout=600,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert done.returncode == 0 or not check, f"{script}\n{done.stdout}"
+    return done.stdout.strip()
+
+
+def documented(heading, language="sh"):
+    """The first block in `language` below `heading`."""
+    return re.search(rf"# {heading}\n.*?```{language}\n(.*?)```", PAGE, re.DOTALL)[1]
+
+
+class Host:
+    def __init__(self, folder, name, settings, volumes):
+        self.name, self.folder = name, folder / f"{NETWORK}-{name}"
+        self.folder.mkdir()
+        shutil.copy(ROOT / "deploy/team/compose.yaml", self.folder)
+        aliases = " ".join(f"--network-alias {alias}" for alias in [name, f"{name}.chat.example.org", *["chat.example.org"] * (name == "host1")])
+        machine, (chat,) = self.folder.name, json.loads(shell("docker compose config --format json", self.folder))["services"].values()
+        shell(f"docker run --detach --name {machine} --hostname {chat['hostname']} --network {NETWORK} {aliases} --dns 127.0.0.1 --no-healthcheck --entrypoint sleep {IMAGE} infinity")
+        (found,) = json.loads(shell(f"docker inspect {machine}"))
+        self.ip = found["NetworkSettings"]["Networks"][NETWORK]["IPAddress"]
+        for port, chain in itertools.product(chat["ports"], ["PREROUTING", "OUTPUT"]):
+            rule = f"-A {chain} -p tcp -d {self.ip} --dport {port['published']} -j DNAT --to {self.ip}:{port['target']}"
+            shell(f"nsenter --net --target {found['State']['Pid']} iptables -t nat {rule}")
+        service = f"network_mode: 'container:{machine}', hostname: !reset null, ports: !reset [], volumes: {json.dumps(volumes)}"
+        (self.folder / "compose.override.yaml").write_text(f"services: {{chat: {{{service}}}}}")
+        if settings:
+            self.set(settings)
+
+    def set(self, lines):
+        with (self.folder / ".env").open("a") as file:
+            file.write(lines)
+
+    def run(self, script, check=True):
+        return shell(script, self.folder, check)
+
+    def follow(self, heading):
+        return self.run(documented(heading))
+
+    def start(self):
+        """Returns the log of the setup."""
+        self.follow("Start the chat")
+        log = until("the setup ends", lambda: re.search(r"(?s)\A.*he setup is .*", self.run("docker compose logs chat")), PATIENCE)[0]
+        assert "The setup is complete." in log, log
+        return log
+
+    def operate(self, words, check=True):
+        return self.run(f"docker compose exec chat roundtable {words}", check)
+
+    def texts(self):
+        read = f"docker compose exec --env ROUNDTABLE_PASSWORD='{PASSWORD}' chat roundtable client --name admin --history 99 --linger-ms 3000"
+        return re.findall(r"\[lobby\] admin: (.*)", self.run(read))
+
+    def close(self):
+        self.run(f"docker compose down --volumes --remove-orphans --timeout 0; docker rm --force --volumes {self.folder.name}")
+
+
+class Team(Case):
+    def setUp(self):
+        shell(f"docker network create --internal {NETWORK}")
+        self.addCleanup(shell, f"docker network rm {NETWORK}")
+
+    def host(self, name, settings="", volumes=()):
+        return self.closing(Host(self.folder(), name, settings, volumes))
+
+    def joining(self, name, output, settings):
+        token = re.search(r"roundtable join (\S+)", output)[1]
+        lines = documented("Add two machines", "ini").replace("=TOKEN", f"={token}").replace("=host2", f"={name}")
+        return self.host(name, lines + settings)
+
+    def authority_of(self, host):
+        with DIRECT.open(f"http://{host.ip}:7001/certificate/authority.crt") as answer:
+            return answer.read()
+
+    def log_in(self, log, authority, hosts):
+        """Opens the link in `log`. The browser trusts `authority`, and knows only the names in `hosts`."""
+        home = self.folder()
+        (home / "authority.crt").write_bytes(authority)
+        page = self.closing(Browser(home, home / "authority.crt"))
+        options = chromium_options(page.profile)
+        rules = "".join(f"MAP {name} {host.ip}, " for name, host in hosts.items())
+        options["goog:chromeOptions"]["args"].append(f"--host-resolver-rules={rules}MAP * ~NOTFOUND")
+        page.session = "/" + page.call("", {"capabilities": {"alwaysMatch": options}})["sessionId"]
+        page.go(re.search(r"https://\S+#invitation\S+", log)[0])
+        page.type("#new-password", PASSWORD)
+        page.type("#new-again", PASSWORD)
+        page.click("#join")
+        return page
+
+    def test_three_machines_lose_nothing(self):
+        private = documented("On a private network", "ini")
+        first = self.host("host1", private)
+        log, hosts = first.start(), [first]
+        first.follow("Keep the key")
+        for name in ("host2", "host3"):
+            hosts.append(self.joining(name, first.follow("Add two machines"), private.replace("host1", name)))
+            joined = hosts[-1].start()
+        self.assertIn("3 servers vote", joined)
+        self.assertIn("password", first.operate("client --name stranger", check=False))
+        page, said = self.log_in(log, self.authority_of(first), {host.name: host for host in hosts}), ["before", "after the kill"]
+        page.say(said[0])
+        first.run("docker compose kill")
+        page.say(said[1])
+        page.close()
+        first.follow("Upgrade")
+        self.assertIn("messages: 2", first.follow("Try a backup"))
+
+        for host in hosts:
+            host.run("docker compose down")
+        for host in reversed(hosts):
+            host.run("docker compose up --detach")
+        for host in hosts:
+            self.assertNotIn("roundtable join", host.follow("Start the chat"))
+            self.assertEqual(host.texts(), said)
+
+        # No backup has this message.
+        survivor = hosts[2]
+        survivor.run(f"echo latest | docker compose exec -T --env ROUNDTABLE_PASSWORD='{PASSWORD}' chat roundtable client --name admin")
+        first.run(f"docker compose down --timeout 0; docker volume rm {first.folder.name}_data")
+        hosts[1].close()
+        self.assertIn("stop its container", survivor.run("docker compose run --rm chat recover --yes", check=False))
+        output = survivor.run(documented("Recover from one volume").replace("recover", "recover --yes"))
+        newcomer = self.joining("host4", output, private.replace("host1", "host4"))
+        newcomer.start()
+        self.assertEqual([survivor.texts(), newcomer.texts()], [[*said, "latest"]] * 2)
+        self.assertIn("messages: 3", survivor.follow("Try a backup"))
+
+        survivor.close()
+        newcomer.close()
+        first.follow("Restore from the backups")
+        self.assertEqual(first.texts(), said)
+
+    def pebble(self):
+        """Starts a certificate authority at https://pebble:14000. Returns the folder with its files, and its root certificate."""
+        folder = self.folder()
+        folder.chmod(0o755)
+        settings = {"listenAddress": ":14000", "managementListenAddress": ":15000", "httpPort": 80, "tlsPort": 443}
+        (folder / "pebble.json").write_text(json.dumps({"pebble": settings | {"certificate": "/ca/pebble.crt", "privateKey": "/ca/pebble.key"}}))
+        self.addCleanup(shell, f"docker rm --force --volumes {NETWORK}-pebble")
+        ip = shell(f"""cp {shutil.which("pebble")} .
+            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pebble -addext subjectAltName=DNS:pebble \
+                -addext basicConstraints=CA:FALSE -keyout pebble.key -out pebble.crt
+            docker run --detach --name {NETWORK}-pebble --network {NETWORK} --network-alias pebble --dns 127.0.0.1 --user 0 --no-healthcheck \
+                --volume {folder}:/ca:ro --env PEBBLE_VA_NOSLEEP=1 --entrypoint /ca/pebble {IMAGE} -config /ca/pebble.json
+            docker exec {NETWORK}-pebble hostname -i""", folder).split()[-1]
+        fetch = f"curl -sS --noproxy '*' --retry 9 --retry-connrefused --cacert pebble.crt --resolve pebble:15000:{ip} -o root.pem https://pebble:15000/roots/0"
+        shell(fetch, folder)
+        return folder, (folder / "root.pem").read_bytes()
+
+    def test_a_trial_without_settings_gets_a_domain(self):
+        folder, root = self.pebble()
+        first = self.host("host1", volumes=[f"{folder}:/ca:ro"])
+        page = self.log_in(first.start(), self.authority_of(first), {"localhost": first})
+        page.say("in the trial")
+        page.close()
+        first.set(documented("With a domain", "ini") + "ROUNDTABLE_ACME_DIRECTORY=https://pebble:14000/dir\nROUNDTABLE_ACME_CA=/ca/pebble.crt\n")
+        first.start()
+        second = self.joining("host2", first.follow("Add two machines"), "")
+        second.start()
+        page = self.log_in(second.operate("user add bob --invite"), root, {"chat.example.org": second})
+        page.say("with a certificate")
+        self.assertEqual(first.texts(), ["in the trial"])
