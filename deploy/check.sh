@@ -3,7 +3,7 @@
 # and the scripts by their linters, the alerts by their tests, the systemd unit by how much it allows. promtool and systemd-analyze
 # come from Debian. The other tools are fetched with pip once, into the folder `deploy-tools` beside what cargo builds.
 #
-#   usage: deploy/check.sh
+#   usage: deploy/check.sh [quick]          quick, for CI, leaves out the alerts and the unit
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -20,17 +20,6 @@ if [ "$(cat "$tools/wanted" 2>/dev/null)" != "$wanted" ]; then
     echo "$wanted" >"$tools/wanted"
 fi
 
-for tool in promtool systemd-analyze; do
-    command -v $tool >/dev/null || {
-        echo "deploy/check.sh: $tool is missing: apt-get install prometheus systemd" >&2
-        exit 1
-    }
-done
-promtool check config deploy/prometheus.yml
-promtool test rules deploy/alerts-test.yml
-# From 0, nothing that it does not need, to 100, everything.
-systemd-analyze security --offline=true --threshold=20 --no-pager deploy/debian/roundtable.service >/dev/null
-
 for version in $versions; do
     "$tools/bin/kubernetes-validate" --strict --kubernetes-version "$version" deploy/k8s.yaml
 done
@@ -44,3 +33,15 @@ grep -q "^ARG RUST_IMAGE=rust:$channel-" deploy/Dockerfile || {
     exit 1
 }
 echo "deploy: k8s.yaml fits Kubernetes $versions, the Dockerfile and the scripts are clean"
+[ "${1:-}" != quick ] || exit 0
+
+for tool in promtool systemd-analyze; do
+    command -v $tool >/dev/null || {
+        echo "deploy/check.sh: $tool is missing: apt-get install prometheus systemd" >&2
+        exit 1
+    }
+done
+promtool check config deploy/prometheus.yml
+promtool test rules deploy/alerts-test.yml
+# From 0, nothing that it does not need, to 100, everything.
+systemd-analyze security --offline=true --threshold=20 --no-pager deploy/debian/roundtable.service >/dev/null

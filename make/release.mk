@@ -10,14 +10,12 @@ SIXTH_RELEASE = 23a963bd
 WITHOUT_ERASE = 2a139b9
 
 .PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks webhook-test webhook-memory-test api-test
-.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release
+.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test arm-test deploy-quick-check
 
 ##@ Before a release
 
 package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install cargo-deb)
-	rm -rf target/package
-	cargo deb --profile dist --locked --strip --package roundtable --output target/package/
-	dpkg-deb --fsys-tarfile target/package/roundtable_*.deb | gzip >target/package/roundtable.tar.gz
+	@deploy/package.sh
 
 package-test: ## follow docs/operate/install.md with the package, on containers with systemd (root, Docker, chromium-driver)
 	@exec deploy/test-package.sh
@@ -88,6 +86,18 @@ deploy-test: build ## containers: cut one off, kill another, compare (Docker); D
 
 deploy-check: ## check the files in deploy/ and test the alerts (pip, and promtool from Debian's package prometheus)
 	@deploy/check.sh
+
+deploy-quick-check: ## the part of deploy-check that needs only pip
+	@deploy/check.sh quick
+
+containers-test: build ## follow docs/operate/containers.md on a network without a way out (root, Docker, Compose 2.24, chromium-driver, pebble)
+	deploy/image.sh "$(PROGRAM)" roundtable-containers-test
+	IMAGE=roundtable-containers-test $(UNITTEST) tests/containers
+
+ARM = aarch64-unknown-linux-gnu
+arm-test: build ## cross-build for arm64, and run it beside this program (Debian's gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and qemu-user)
+	CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc $(BUILD) --target $(ARM) --bin roundtable
+	ARM_PROGRAM="$${CARGO_TARGET_DIR:-target}/$(ARM)/debug/roundtable" $(PYTHON) unittest --verbose tests.deploy.arm
 
 alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
 	@exec $(PYTHON) tests.deploy.alerts "$(PROGRAM)"

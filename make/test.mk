@@ -17,7 +17,7 @@ PROCESS_TESTS = 3
 # alternate with stages that wait.
 SUITES_ALL = test course-test test-browser operation-test model-test workspace-test sites-test slow-unit-test test-api
 SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test bots-test replay-test push-test
-SUITES_ALL += textbook-copy-test
+SUITES_ALL += textbook-copy-test deploy-quick-check
 STAGES_AT_ONCE = 3
 # Makes a stage use the build of `make build-tests`. The tests of the textbooks are then a part of `make workspace-test`.
 SHARED_BUILD = BUILD=true FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true

@@ -1,0 +1,50 @@
+# When a draft of release.yml is published: its images go to the repository's registry, and its playground to GitHub Pages.
+# Nothing is built again. Checked with actionlint, but not yet run on GitHub.
+name: Publish
+on:
+  release:
+    types: [released]
+permissions:
+  contents: read
+defaults:
+  run:
+    shell: bash
+env:
+  GH_TOKEN: ${{ github.token }}
+  GH_REPO: ${{ github.repository }}
+
+jobs:
+  image:
+    runs-on: ubuntu-latest
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - run: gh release download "$GITHUB_REF_NAME" && sha256sum --check SHA256SUMS
+      - run: |
+          version=${GITHUB_REF_NAME#v}
+          image=ghcr.io/${GITHUB_REPOSITORY,,}:$version
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          for arch in amd64 arm64; do
+            docker load --input "roundtable-$version-image-$arch.tar.gz"
+            docker tag roundtable "$image-$arch"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+
+  playground:
+    runs-on: ubuntu-latest
+    permissions:
+      contents: read
+      id-token: write
+      pages: write
+    environment:
+      name: github-pages
+      url: ${{ steps.pages.outputs.page_url }}
+    steps:
+      - run: mkdir site && gh release download "$GITHUB_REF_NAME" --pattern playground.html --output site/index.html
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: site
+      - id: pages
+        uses: actions/deploy-pages@v4
