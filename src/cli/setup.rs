@@ -439,10 +439,13 @@ fn knows_account(own: &Servers, name: &Name) -> Result<bool, QueryError> {
 fn invite_admin(own: &Servers, name: &Name) -> Result<(), StartError> {
     let (code, page) = (random_token()?, page_link::page_at(&own.addresses[0], own.tls.as_ref()));
     let login = NewLogin::Invitation(NewToken { id: code.id(), lasts_ms: Some(INVITATION_MS) });
+    // A further site may not have copied the accounts yet.
+    let status = patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?;
+    let is_first_site = status.operation.sites.is_none_or(|sites| sites.name == sites.first);
     let request = match &patiently(|| own.ask(|address, tls| list_accounts(address, None, tls)))?
         .accounts[..]
     {
-        [] => AccountContent::Add { name: name.clone(), role: Role::Admin, login },
+        [] if is_first_site => AccountContent::Add { name: name.clone(), role: Role::Admin, login },
         [only]
             if *only.name == **name
                 && !only.has_password
