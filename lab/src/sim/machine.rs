@@ -50,7 +50,7 @@ pub(super) struct Wires {
     effects: RefCell<Vec<Effect>>,
     /// Bytes in flight on each connection to a client.
     waiting: RefCell<BTreeMap<ConnId, usize>>,
-    window: usize,
+    pub(super) window: usize,
 }
 
 impl Wires {

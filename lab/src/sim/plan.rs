@@ -92,6 +92,9 @@ pub struct Weather {
     pub client_window: usize,
 }
 
+/// The [`client_window`](Weather::client_window) of a line that does not slow its client down.
+pub(super) const WIDE_WINDOW: usize = 1 << 20;
+
 /// The behaviour of the disks.
 #[derive(Clone, Copy, Debug)]
 pub struct Disks {
@@ -233,7 +236,7 @@ impl Plan {
             udp_twice: if options.faults.udp && rough(rng) { rng.u32(0..200) } else { 0 },
             resets: if options.faults.reset && rough(rng) { rng.u64(300..5000) * MS } else { 0 },
             join_resets: if options.faults.reset && rng.bool() { rng.u32(0..800) } else { 0 },
-            client_window: [500, 2_000, 1 << 20][rng.usize(0..3)],
+            client_window: [500, 2_000, WIDE_WINDOW][rng.usize(0..3)],
         }
     }
 

@@ -304,6 +304,7 @@ impl World {
         if now <= since + TALK_ON + SECOND {
             return;
         }
+        self.widen_lines(since);
         if let Some(unrest) = self.unrest(self.rightful_leader()) {
             let awaits_handover =
                 self.design == Design::Sequencer && self.unrest(self.leader_of_first()).is_none();

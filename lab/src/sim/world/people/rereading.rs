@@ -2,6 +2,7 @@
 
 use crate::sim::agenda::{Event, Host, Micros, SECOND};
 use crate::sim::history::Act;
+use crate::sim::plan::WIDE_WINDOW;
 use crate::sim::world::{Stage, World};
 
 /// How long connections of users who read everything again keep breaking, after everything works again.
@@ -29,6 +30,16 @@ impl World {
             }
             let person = self.person(host);
             person.breaks_after = Some(person.rng.u32(1..PAST_PART));
+        }
+    }
+
+    /// Gives the clients ordinary lines, once their connections have stopped breaking. The narrowest line of a plan carries some 85
+    /// messages a second, so a long history would outlast the time for recovery, whatever the servers do.
+    pub(in crate::sim::world) fn widen_lines(&mut self, healed_at: Micros) {
+        if self.agenda.now() > healed_at + BREAK_ON {
+            for running in self.machines.iter_mut().filter_map(|machine| machine.running.as_mut()) {
+                running.cm.window = WIDE_WINDOW;
+            }
         }
     }
 
