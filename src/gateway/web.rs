@@ -64,6 +64,9 @@ const TURN: Duration = Duration::from_micros(500);
 /// The maximum age of the cached status. So even many requests cannot keep the node busy.
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
 
+/// How long a browser refuses plain HTTP for the chat's name: 30 days after its last visit.
+const HTTPS_ONLY: &str = "max-age=2592000";
+
 /// The WebSocket with the events of this server.
 const TRACE_PATH: &str = "/ws/trace";
 
@@ -347,11 +350,25 @@ impl WebGateway {
                         is_proxied: head.is_proxied,
                         offers_authority: self.offers_authority(),
                     };
-                    Response::file(&file, facts, is_fixed, head, &hosts)
+                    let response = Response::file(&file, facts, is_fixed, head, &hosts);
+                    if path == "/" && self.insists_on_https(head, status) {
+                        return response.with_header("Strict-Transport-Security", HTTPS_ONLY);
+                    }
+                    response
                 }
                 None => Response::text(404, "There is no such page. The chat is at /".into()),
             },
         }
+    }
+
+    /// Whether the browser should use only HTTPS for the name in `head`. That affects all ports of the name, so the chat must have the
+    /// default port. With the cluster's own certificate authority, people need plain HTTP to fetch a new one.
+    fn insists_on_https(&self, head: &Head, status: &ClusterStatus) -> bool {
+        let url = status.operation.chat_url.as_deref().unwrap_or_default();
+        let host = url.strip_prefix("https://").map(|rest| rest.trim_end_matches('/'));
+        host.is_some_and(|host| host == hosts::name_in(url) && !hosts::is_loopback(host))
+            && host == head.request.host.as_deref()
+            && (head.is_proxied || status.operation.acme.is_some() || !self.offers_authority())
     }
 
     /// Whether the page of the cluster shows texts and names, which private rooms must not have there.

@@ -185,6 +185,13 @@ pub(crate) fn copy_folder<R: Reader>(
 ///
 /// Not detected: lines that are missing at the end. The other servers notice that when this one starts.
 pub fn verify<R: Reader>(folder: &Path, key: Option<&Key>) -> Result<(Verified, R), StartError> {
+    // The check of the log reports a folder that cannot be listed.
+    if let Ok(Some(path)) = segment::misnamed_directory(&folder.join("log")) {
+        let problem =
+            "this directory is named like a file of the log, and can stop the server; move it away"
+                .into();
+        return Err(StartError::Data { path, problem, source: None });
+    }
     // A lost block comes first: it may be what the reader misses.
     check_log(folder, key, |read, blocks| blocks.check().and(read))
 }

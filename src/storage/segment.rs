@@ -63,6 +63,14 @@ fn numbered(folder: &Path) -> io::Result<Vec<(u64, String)>> {
     Ok(found)
 }
 
+/// A directory in `folder` that is named like a file of the log. A server could neither create nor remove that file.
+pub(super) fn misnamed_directory(folder: &Path) -> io::Result<Option<PathBuf>> {
+    let files = numbered(folder)?.into_iter();
+    Ok(files
+        .map(|(number, kind)| folder.join(format!("{number:08}.{kind}")))
+        .find(|path| path.is_dir()))
+}
+
 /// The numbers of the files in `folder` that are called `<number>.<kind>`, in ascending order.
 pub(super) fn list_kind(folder: &Path, kind: &str) -> io::Result<Vec<u64>> {
     let found = numbered(folder)?.into_iter().filter(|(_, found)| found == kind);

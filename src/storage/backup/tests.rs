@@ -43,6 +43,11 @@ fn a_log_is_copied_while_it_grows_and_loses_old_files() {
     assert!((50..3000).contains(&last.records), "{last:?}");
     assert_eq!(contents(&to.join("log")), contents(&from.join("log")));
 
+    let misnamed = from.join("log").join(segment::length_name(9999, 1));
+    fs::create_dir(&misnamed).unwrap();
+    assert!(verify::<()>(&from, None).unwrap_err().to_string().contains("named like a file"));
+    fs::remove_dir(misnamed).unwrap();
+
     // A server that used the backup may have written other records.
     let used = DataFolder::open(&to, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
     assert!(
