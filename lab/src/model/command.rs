@@ -11,7 +11,7 @@ use roundtable::say;
 
 use super::driver::{CANNOT_RUN, Checked, Finding};
 use super::generate::{Sort, draw, with_moves};
-use super::known::{KNOWN, Known};
+use super::known::{FIXED, KNOWN, Known};
 use super::report::{Tally, narrate};
 use super::runner::Runner;
 use super::story::{Stage, Story};
@@ -49,9 +49,9 @@ pub(crate) struct ModelArgs {
     /// Also play the saved stories in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with = "story")]
     stories: Option<PathBuf>,
-    /// Do not avoid these expected failures
-    #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
-    #[arg(value_parser = PossibleValuesParser::new(KNOWN.iter().map(|it| it.name).chain(["all"])))]
+    /// Do not avoid these expected failures, or all
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', hide_possible_values = true)]
+    #[arg(value_parser = PossibleValuesParser::new(KNOWN.iter().map(|it| it.name).chain(FIXED).chain(["all"])))]
     allow: Vec<String>,
     /// Draw mostly these actions, by their names in the report
     #[arg(

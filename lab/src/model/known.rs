@@ -9,7 +9,7 @@ mod list;
 use super::play::Run;
 use super::situation::Situation;
 use super::story::{Action, Story};
-pub(super) use list::KNOWN;
+pub(super) use list::{FIXED, KNOWN};
 
 #[derive(Debug)]
 pub(crate) struct Known {

@@ -177,10 +177,6 @@ impl Screen {
         }
         let (earlier, this) =
             (self.delivered.entry(room.into()).or_default(), (chat["seq"].clone(), number));
-        // The protocol lets a private message come again, under the same index.
-        if partners(room).is_some() && earlier.contains(&this) {
-            return Ok(());
-        }
         if earlier.iter().any(|it| it.1 == number) {
             return Err(Finding::new("twice", format!("{name} gets m{number} twice")));
         }

@@ -69,7 +69,7 @@ impl Overview<'_> {
             C::Site(site) => {
                 is_0_4
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
-                    || is_0_7 && (site.is_quoting() || site.has_panel())
+                    || is_0_7 && site.needs_rules_0_7(&state.sites)
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,

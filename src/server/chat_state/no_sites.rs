@@ -74,6 +74,10 @@ impl Sites {
         Ok(index)
     }
 
+    pub(crate) fn in_present_copy(&self, _room_id: &str, position: Index) -> Read<Index> {
+        Ok(position)
+    }
+
     pub(crate) fn index_of(&self, _room_id: &str, stamp: u64) -> Read<Index> {
         Ok(stamp)
     }
@@ -91,11 +95,7 @@ impl SiteEntry {
         false
     }
 
-    pub(super) fn has_panel(&self) -> bool {
-        false
-    }
-
-    pub(super) fn is_quoting(&self) -> bool {
+    pub(super) fn needs_rules_0_7(&self, _: &Sites) -> bool {
         false
     }
 }

@@ -56,6 +56,19 @@ impl Marks {
         is_news
     }
 
+    /// Adds `item` without a check of rights.
+    pub(crate) fn put_into_inbox(&mut self, user: &str, item: &InboxItem) {
+        let inbox = &mut self.change(user).inbox;
+        match inbox.binary_search_by_key(&item.index, |known| known.index) {
+            Ok(at) if item.reason == Reason::Mention => inbox[at].reason = Reason::Mention,
+            Ok(_) => {}
+            Err(at) => inbox.insert(at, item.clone()),
+        }
+        if inbox.len() > ITEMS_MAX {
+            inbox.remove(inbox.iter().position(|known| known.is_read).unwrap_or(0));
+        }
+    }
+
     /// Applies a READ_THREAD.
     pub(crate) fn read_thread(
         &mut self,
@@ -208,14 +221,6 @@ impl MarkEditor<'_> {
         {
             return;
         }
-        let inbox = &mut self.marks.change(user).inbox;
-        match inbox.binary_search_by_key(&item.index, |known| known.index) {
-            Ok(at) if item.reason == Reason::Mention => inbox[at].reason = Reason::Mention,
-            Ok(_) => {}
-            Err(at) => inbox.insert(at, item.clone()),
-        }
-        if inbox.len() > ITEMS_MAX {
-            inbox.remove(inbox.iter().position(|known| known.is_read).unwrap_or(0));
-        }
+        self.marks.put_into_inbox(user, item);
     }
 }

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::directory::Class;
+use super::dropped::Tail;
 use super::rows::{Body, Row, RowMarks};
 use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
@@ -19,6 +20,7 @@ use crate::domain::content::{Cause, Reaction};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
 /// Names a message on any branch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -210,12 +212,23 @@ impl Mirror<'_> {
         }
     }
 
-    /// The home has all up to the stamp `last`. Goes back to the row `base` with this stamp and index, or drops the room.
-    pub(super) fn rewind(&mut self, room_id: &str, last: Stamp, base: Option<(Stamp, Index)>) {
+    /// The home has all up to the stamp `last`. Goes back to the row `base` with this stamp and index, or drops the room, which ends with `tail`.
+    pub(super) fn rewind(
+        &mut self,
+        room_id: &str,
+        last: Stamp,
+        base: Option<(Stamp, Index)>,
+        tail: Tail,
+    ) {
         let (directory, rows) = (&self.sites.directory, Class::Rows.of(room_id));
         match base {
             _ if self.stamps().last_stamp(room_id) != last || directory.is_own(&rows) => {}
-            None if !directory.is_held_by(&rows, &directory.own) => self.drop_room(room_id),
+            None if !directory.is_held_by(&rows, &directory.own) => {
+                if self.now.has_rules(V0_7) && !tail.is_empty() {
+                    self.sites.dropped.note(room_id, self.now.index, tail);
+                }
+                self.drop_room(room_id);
+            }
             None => {}
             Some((stamp, index)) => {
                 let abandoned = self.sites.abandoned.entry(room_id.into()).or_default();

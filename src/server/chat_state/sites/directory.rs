@@ -21,7 +21,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 
 /// What a subject is. Each needs only those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
@@ -103,6 +103,9 @@ pub(crate) struct Directory {
     pub(crate) own: String,
     /// A snapshot shares them.
     pub(crate) records: BTreeMap<Subject, Arc<Record>>,
+    /// Whether erased accounts [stay](Self::stays) at a site that is removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_rules_0_7: bool,
 }
 
 impl Directory {
@@ -110,10 +113,15 @@ impl Directory {
         self.records.get(subject).map(|record| &record.value)
     }
 
-    /// The record that names the home of `subject`. A conversation has the home of its first name.
+    /// The record that names the home of `subject`. A conversation has the home of its first name, unless that account is gone with its site.
     pub(super) fn placing(&self, subject: &Subject) -> Option<&Arc<Record>> {
         match (subject.class, partners(&subject.name)) {
-            (_, Some((first, _))) => self.records.get(&Class::Person.of(first)),
+            (_, Some((first, last))) => match self.records.get(&Class::Person.of(first))? {
+                record if self.stays(record) && self.is_left_behind(record) => {
+                    self.records.get(&Class::Person.of(last))
+                }
+                record => Some(record),
+            },
             (Class::Rules | Class::Rows, _) => self.records.get(&Class::Room.of(&subject.name)),
             (Class::Team, _) => self.records.get(&Class::Team.of("")),
             _ => self.records.get(subject),
@@ -209,6 +217,7 @@ impl Directory {
         let records = self.records.iter().take_while(|_| !removed.is_empty());
         let named = records.filter(|(it, _)| matches!(it.class, Class::Person | Class::Room));
         let wanted = named
+            .filter(|(_, record)| !self.stays(record))
             .filter(|(it, record)| removed.contains(&record.home) && is_wanted(it, &record.home));
         wanted.map(|(subject, _)| subject.clone()).collect()
     }
@@ -352,7 +361,14 @@ impl ReplicatedStorage {
             return;
         }
         self.sites.untold.subjects.insert(subject.clone());
-        let record = &self.stamps().joined(subject, record);
+        let record = &mut self.stamps().joined(subject, record);
+        // A server of version 0.6 drops this field, and all servers must have the same state.
+        if !self.now.has_rules(V0_7)
+            && subject.class == Class::Room
+            && let Value::Room(audience) = &mut Arc::make_mut(record).value
+        {
+            audience.arrivals.clear();
+        }
         let former = self.sites.directory.records.insert(subject.clone(), record.clone());
         let is_news = former.as_ref().is_none_or(|it| it.value != record.value);
         if is_news && record.value != Value::Granted && subject.class > Class::Site {

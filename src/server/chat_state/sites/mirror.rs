@@ -1,16 +1,18 @@
 //! Stores the rows of a room that another site has ordered. A mirror never judges them again.
 //!
 //! A new message gets the local log time: read markers are times, so with its own it could be read before it is seen. Its details say
-//! when it was written. The messages of a first copy keep their time, and notify nobody, like imported ones.
+//! when it was written. The messages of a first copy keep their time, and notify nobody, like imported ones. Only a member who moves here finds their mentions in the inbox.
 
 use super::Notice;
 use super::directory::Class;
 use super::references::{FileCopy, chat_with_references};
 use super::rows::{Body, Row, RowMarks};
 use super::views::Mirror;
-use crate::domain::content::{Cause, Edit, TopicChange};
+use crate::domain::content::{Cause, Edit, InboxItem, TopicChange};
+use crate::domain::mentions::CHANNEL;
 use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 use crate::server::chat_state::files::Owner;
+use crate::server::chat_state::marks::notes::ALL_ROOMS;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
@@ -93,6 +95,9 @@ impl Mirror<'_> {
         if details.imported {
             self.messages.store_imported(seq, &msg, (ms, self.now.ms), &details);
             self.imports.note_time(seq, ms);
+            if self.now.has_rules(V0_7) && details.origin.is_some_and(|origin| !origin.imported) {
+                self.mention_arriving(&msg, ms, &details);
+            }
             return self.sites.notify(Notice::OldMessage(msg));
         }
         self.messages.store_with(seq, &msg, ms, &details);
@@ -108,6 +113,27 @@ impl Mirror<'_> {
         }
         self.edit_messages().edit_marks().announce(&msg, thread, &details.grouped);
         self.sites.notify(Notice::Like(msg, Effect::Stored));
+    }
+
+    /// Puts a message of a first copy into the inboxes of the members who are moving here, or have just done so.
+    fn mention_arriving(&mut self, msg: &Message, ms: u64, details: &Details) {
+        let Some(members) = self.sites.directory.members_at_arrival(&msg.room_id) else { return };
+        let names = [self.people.mentioned_in(msg), details.grouped.clone()].concat();
+        // An account of a lost site has had no parcel, and has read most of these messages.
+        let is_arriving = |user: &str| {
+            self.sites.has_inbox_of(user)
+                && (self.sites.is_elsewhere(user)
+                    || self.marks.read_until(user, ALL_ROOMS).is_some())
+        };
+        let is_mentioned = |user: &str| names.iter().any(|name| name == user || name == CHANNEL);
+        let users = members
+            .into_iter()
+            .filter(|user| *user != msg.sender_id && is_mentioned(user) && is_arriving(user));
+        for user in users.map(String::from).collect::<Vec<_>>() {
+            let item = self.edit_messages().edit_marks().item_of(msg, details.only_in_thread());
+            // The room is closed during its first copy, so its rights cannot be checked yet.
+            self.marks.put_into_inbox(&user, &InboxItem { ms, ..item });
+        }
     }
 
     /// `details` with `marks`, for the message at this index of this room.

@@ -20,6 +20,7 @@
 //! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
 //! | [`readings`] | keeps a message that is copied again behind the read markers that never saw it |
+//! | [`dropped`] | keeps such a message from reaching a client twice |
 //! | [`references`] | the indexes and files that a message names |
 //! | [`standing`] | how a site joins, is removed, and returns from a backup |
 //! | [`epochs`], [`lineage`], [`branches`] | numbers that are never used twice; records and rooms that have forked |
@@ -34,11 +35,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use self::branches::{Branches, Stray};
-use self::directory::{Directory, Record, Subject};
+use self::directory::{Directory, Record, Subject, Value};
+use self::dropped::{DroppedCopies, Tail};
 use self::epochs::Epochs;
 use self::intake::Intake;
 use self::outbox::{Outbox, RemoteRequest};
-use self::parcel::{Mark, Parcel};
+use self::parcel::Parcel;
 use self::readings::Readings;
 use self::references::FileCopy;
 use self::rows::{Body, Row};
@@ -51,6 +53,7 @@ use crate::domain::{Index, Kind, Message};
 pub(crate) mod branches;
 mod deciding;
 pub(crate) mod directory;
+mod dropped;
 mod emoji;
 mod epochs;
 mod groups;
@@ -99,6 +102,9 @@ pub(crate) struct Sites {
     /// Only under the rules of version 0.6.
     #[serde(default, skip_serializing_if = "Readings::is_empty")]
     readings: Readings,
+    /// Only under the rules of version 0.7.
+    #[serde(default, skip_serializing_if = "DroppedCopies::is_empty")]
+    dropped: DroppedCopies,
     /// Whether an entry is being decided here. Its result is published even while the site catches up.
     #[serde(skip)]
     is_deciding: bool,
@@ -171,6 +177,9 @@ pub(crate) enum Change {
         room_id: String,
         last: Stamp,
         base: Option<(Stamp, Index)>,
+        /// The last messages of a room that is dropped.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        tail: Tail,
     },
     /// The next abandoned message of a room, or 0 after the last one.
     Withdraw(String, Index),
@@ -194,33 +203,36 @@ impl SiteEntry {
         }
     }
 
-    /// Whether this entry brings buttons or menus.
-    pub(super) fn has_panel(&self) -> bool {
-        match &self.change {
-            Change::Row(_, row) => row.has_panel(),
-            Change::Adopt(_, stray) => stray.row.has_panel(),
-            change => matches!(change, Change::Request(request) if request.panel.is_some()),
-        }
-    }
-
-    /// Whether this entry brings a quotation.
-    pub(super) fn is_quoting(&self) -> bool {
-        let in_row =
-            |row: &Row| matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some());
-        let in_mark = |mark: &Mark| matches!(mark, Mark::Timer(timer) if timer.quote.is_some());
+    /// Whether this entry brings a quotation or buttons, changes a home, or drops a room.
+    pub(super) fn needs_rules_0_7(&self, sites: &Sites) -> bool {
+        let in_row = |row: &Row| {
+            row.has_panel()
+                || matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some())
+        };
         match &self.change {
             Change::Row(_, row) => in_row(row),
             Change::Adopt(_, stray) => in_row(&stray.row),
-            Change::Request(request) => request.quote.is_some(),
-            Change::Parcel(parcel) => parcel.marks.iter().any(|(_, mark)| in_mark(mark)),
-            Change::Record(..)
-            | Change::Outcome(..)
+            Change::Request(request) => request.quote.is_some() || request.panel.is_some(),
+            Change::Parcel(_) | Change::Turn(Turn::Move(..) | Turn::Remove(_)) => true,
+            Change::Rewind { tail, .. } => !tail.is_empty(),
+            Change::Record(subject, record) => {
+                let is_moved = |known: &Arc<Record>| {
+                    (&known.home, &known.tenure) != (&record.home, &record.tenure)
+                };
+                sites.directory.records.get(subject).is_some_and(is_moved)
+                    || matches!(&record.value, Value::Room(audience) if !audience.arrivals.is_empty())
+            }
+            // Another site has left erased accounts behind while this one ran version 0.6.
+            Change::Turn(_) => sites
+                .directory
+                .records
+                .values()
+                .any(|record| sites.directory.is_left_behind(record)),
+            Change::Outcome(..)
             | Change::Release(..)
             | Change::Claim(..)
             | Change::File { .. }
             | Change::Reach(..)
-            | Change::Turn(_)
-            | Change::Rewind { .. }
             | Change::Withdraw(..) => false,
         }
     }
@@ -320,6 +332,7 @@ impl ReplicatedStorage {
         if self.sites.is_empty() && !matches!(change, Some(Change::Turn(_))) {
             return self.carry_out(entry, before_ms);
         }
+        self.sites.directory.has_rules_0_7 = self.now.has_rules(RulesVersion::V0_7);
         self.sites.untold.notices.clear();
         self.marks.take_moved();
         let effect = match change {
@@ -342,7 +355,9 @@ impl ReplicatedStorage {
         match change {
             Change::Turn(turn) => return self.turn(turn),
             Change::Adopt(room_id, stray) => self.mirror().adopt(&room_id, stray.row),
-            Change::Rewind { room_id, last, base } => self.mirror().rewind(&room_id, last, base),
+            Change::Rewind { room_id, last, base, tail } => {
+                self.mirror().rewind(&room_id, last, base, tail);
+            }
             Change::Withdraw(room_id, index) => self.mirror().withdraw(&room_id, index),
             Change::Parcel(parcel) => self.take_parcel(*parcel),
             Change::Record(subject, record) => self.take_record(&subject, &record),

@@ -11,7 +11,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::directory::{Class, Directory, Record, Subject};
+use super::directory::{Class, Directory, Record, Subject, Value};
 use super::parcel::Parcel;
 use super::standing::Standing;
 use super::views::Publisher;
@@ -19,7 +19,7 @@ use super::{Notice, Sites};
 use crate::domain::content::audit;
 use crate::domain::{Cause, Kind};
 use crate::server::chat_state::rooms::members::Rank;
-use crate::server::chat_state::upgrade::RulesVersion::V0_6;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_6, V0_7};
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 
 pub(super) const MOVING: Denial = Denial::SiteBecause((
@@ -50,6 +50,10 @@ impl Tenure {
 }
 
 impl Record {
+    pub(super) fn is_erased(&self) -> bool {
+        self.value == Value::Removed { is_erased: true }
+    }
+
     /// Whether its home and tenure count, and not those of a record with a `higher` version.
     pub(super) fn outranks(&self, higher: &Self) -> bool {
         !self.tenure.is_first() && (&self.tenure, &self.home) > (&higher.tenure, &higher.home)
@@ -70,14 +74,28 @@ impl Directory {
         self.placing(subject).is_some_and(|it| it.tenure.is_frozen)
     }
 
-    /// The subjects that have a home of their own.
+    /// Whether `record` gets no new home when its site is removed. An erased account has nothing left to move, and would only bring the
+    /// successor other people's side of its conversations. A site of version 0.6 hands it over nevertheless, which freezes it.
+    pub(super) fn stays(&self, record: &Record) -> bool {
+        self.has_rules_0_7 && record.is_erased() && !record.tenure.is_frozen
+    }
+
+    /// Whether `record` is an erased account of a removed site.
+    pub(super) fn is_left_behind(&self, record: &Record) -> bool {
+        record.is_erased() && self.is_removed(&Class::Site.of(&record.home))
+    }
+
+    /// The subjects that have a home of their own, and can get another one.
     pub(crate) fn placed(&self) -> impl Iterator<Item = (&Subject, &Record)> {
         let is_placed = |it: &Subject| match it.class {
             Class::Site => self.site(&it.name).is_some(),
             Class::Team => it.name.is_empty(),
             class => class < Class::Rules,
         };
-        self.records.iter().filter(move |it| is_placed(it.0)).map(|(it, record)| (it, &**record))
+        self.records
+            .iter()
+            .filter(move |(subject, record)| is_placed(subject) && !self.stays(record))
+            .map(|(it, record)| (it, &**record))
     }
 
     /// Whether `subject` is frozen for a site that has been removed since.
@@ -97,7 +115,9 @@ impl Directory {
     /// The sites that store the private rooms and conversations of the account `name`.
     pub(super) fn sites_of(&self, name: &str) -> impl Iterator<Item = &String> + use<'_> {
         let subject = Class::Person.of(name);
-        self.home(&subject).into_iter().chain(self.next_home(&subject).map(|it| it.0))
+        let stays = self.placing(&subject).is_some_and(|record| self.stays(record));
+        let next = self.next_home(&subject).filter(|_| !stays);
+        self.home(&subject).into_iter().chain(next.map(|(site, _)| site))
     }
 }
 
@@ -191,7 +211,8 @@ impl ReplicatedStorage {
         if !directory.awaits(&parcel) || self.sites.standing == Standing::Removed {
             return;
         }
-        let Parcel { subject, tenure, intake, logins, marks, retentions } = parcel;
+        let Parcel { subject, tenure, intake, logins, mut marks, threads, retentions } = parcel;
+        marks.extend(threads.into_iter().filter(|_| self.now.has_rules(V0_7)));
         let (own, home) = (directory.own.clone(), directory.decider(&subject).clone());
         if !tenure.is_frozen {
             let ordered_ms = directory.next_home(&subject).map_or(0, |it| it.1);

@@ -18,6 +18,9 @@ use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
+/// How many choices to follow a thread move with an account. A choice names no room, so each is sought in all rooms of the account.
+const THREADS_MAX: usize = 100;
+
 /// Until its subject is frozen, it has nothing but the subject and its tenure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Parcel {
@@ -26,6 +29,9 @@ pub(crate) struct Parcel {
     pub(super) intake: Intake,
     pub(super) logins: Option<Box<Account>>,
     pub(crate) marks: Vec<(String, Mark)>,
+    /// Each is a [`Mark::Thread`], which version 0.6 cannot read among the `marks`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) threads: Vec<(String, Mark)>,
     /// Between sites: what the old home keeps of each room. In the next home's log: only where that site would keep something else.
     #[serde(default, skip_serializing_if = "Retentions::is_empty")]
     pub(crate) retentions: Retentions,
@@ -42,6 +48,8 @@ pub(crate) enum Mark {
     Saved(Index),
     Inbox(InboxItem),
     Timer(Timer),
+    /// A root, and whether the account has chosen to follow its thread.
+    Thread(Index, bool),
 }
 
 impl Parcel {
@@ -51,10 +59,11 @@ impl Parcel {
         done: &mut usize,
         by: impl Fn(&str, &Mark) -> Read<Mark>,
     ) -> Read<()> {
-        for (room_id, mark) in &mut self.marks[*done..] {
+        for (room_id, mark) in self.marks.iter_mut().chain(&mut self.threads).skip(*done) {
             *mark = by(room_id, mark)?;
             *done += 1;
         }
+        self.threads.retain(|(_, mark)| !matches!(mark, Mark::Thread(0, _)));
         Ok(())
     }
 }
@@ -75,6 +84,7 @@ impl Mark {
             ),
             timer @ Self::Timer(_) => timer,
             Self::Saved(at) => Self::Saved(exact(at)?),
+            Self::Thread(root, follows) => Self::Thread(exact(root)?, follows),
             Self::Inbox(it) => Self::Inbox(InboxItem {
                 index: exact(it.index)?,
                 thread: optional(it.thread)?,
@@ -144,9 +154,9 @@ impl Router<'_> {
     /// The parcel for `subject`, whose marks are still to be [packed](Stamps::pack).
     pub(crate) fn parcel(self, subject: &Subject, tenure: Tenure) -> Parcel {
         let (state, user, is_last) = (self.0, &*subject.name, tenure.is_frozen);
-        let (intake, logins, marks, retentions) = Default::default();
+        let (intake, logins, marks, threads, retentions) = Default::default();
         let mut parcel =
-            Parcel { subject: subject.clone(), tenure, intake, logins, marks, retentions };
+            Parcel { subject: subject.clone(), tenure, intake, logins, marks, threads, retentions };
         if !is_last || ChatFault::EmptyParcel.is_planted() {
             return parcel;
         }
@@ -166,6 +176,10 @@ impl Router<'_> {
             let listed = listed.map(|it| Mark::Listed(it, state.marks.read_until(user, &room_id)));
             let marks = [Mark::Known(state.now.index)].into_iter().chain(listed);
             parcel.marks.extend(marks.map(|it| (room_id.clone(), it)));
+            let chosen = state.marks.by_user().get(user).into_iter().flat_map(|own| &own.threads);
+            let newest =
+                chosen.rev().take(THREADS_MAX).map(|(root, follows)| Mark::Thread(*root, *follows));
+            parcel.threads.extend(newest.map(|mark| (room_id.clone(), mark)));
         }
         parcel
             .marks
@@ -200,6 +214,7 @@ impl MarkEditor<'_> {
                 Mark::Timer(timer) if self.now.has_rules(V0_7) => timers.push(timer),
                 Mark::Timer(timer) => timers.push(Timer { quote: None, ..timer }),
                 Mark::Saved(index @ 1..) => _ = own.saved.insert(index, room_id),
+                Mark::Thread(root, follows) => _ = own.threads.insert(root, follows),
                 Mark::Inbox(item) if item.index > 0 => own.inbox.push(item),
                 _ => {}
             }

@@ -20,7 +20,8 @@ use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::{Rooms, old_lists};
 
 use crate::domain::ids::Name;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
 
 /// The most [causes](Rules::causes) of a room.
@@ -35,6 +36,10 @@ pub(crate) struct Audience {
     /// The present and former titles of a private room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     titles: Vec<String>,
+    /// The sites that store the room because a member has moved there. The member's former site may never have seen the room, so the
+    /// mentions in the first copy enter the inbox. The account's [parcel](super::parcel) removes those that the former site had.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) arrivals: BTreeSet<String>,
 }
 
 impl Audience {
@@ -111,6 +116,15 @@ impl Directory {
                 .or_else(|| Some(self.next_home(&it).filter(|it| *it.0 == self.own)?.1))
         };
         people.filter_map(since).min().max(self.site(&self.own).map(|it| it.since_ms))
+    }
+
+    /// The members of `room_id`, if this site copies it because one of them moves here. See [`Audience::arrivals`].
+    pub(super) fn members_at_arrival<'a>(&'a self, room_id: &'a str) -> Option<Vec<&'a str>> {
+        if let Some((first, last)) = partners(room_id) {
+            return Some(vec![first, last]);
+        }
+        self.audience(room_id).filter(|audience| audience.arrivals.contains(&self.own))?;
+        Some(self.rules(room_id)?.access.as_ref()?.invited.iter().map(String::as_str).collect())
     }
 
     /// The stamp at which the first copy of `room_id` ends.
@@ -209,7 +223,22 @@ impl Publisher<'_> {
             .iter()
             .chain([&about.title])
             .filter(|it| self.sites.has_rules(V0_5) && !it.is_empty());
-        Audience { sites: sites.collect(), others: None, titles: titles.cloned().collect() }
+        let sites: BTreeMap<_, _> = sites.collect();
+        let is_arrival = |site: &&String| match former.old_for(site) {
+            Some(_) => former.arrivals.contains(*site),
+            None => self.now.has_rules(V0_7) && self.has_earlier_member(room_id, site),
+        };
+        let arrivals = sites.keys().filter(is_arrival).cloned().collect();
+        Audience { sites, others: None, titles: titles.cloned().collect(), arrivals }
+    }
+
+    /// Whether a person of `site` was already a member when the last row of `room_id` was written.
+    fn has_earlier_member(&self, room_id: &str, site: &String) -> bool {
+        let last = self.messages.summary(room_id).map_or(0, |room| room.last);
+        self.rights().members(room_id).iter().any(|user| {
+            self.marks.followed(user, room_id).is_some_and(|listed| listed.since < last)
+                && self.sites.directory.sites_of(user).any(|home| home == site)
+        })
     }
 
     /// Other sites may need `room_id` now, and its followers name it only while it is public.

@@ -135,6 +135,10 @@ impl Publisher<'_> {
         if name == self.sites.directory.own {
             self.begin(Standing::Removed);
         } else if self.sites.has_rules(V0_5) {
+            if self.sites.directory.has_rules_0_7 {
+                // This site now orders its people's conversations with that site's erased accounts.
+                self.sites.begin_epoch(self.now, 0);
+            }
             self.follow_tenure(&Class::Site.of(name));
         }
     }

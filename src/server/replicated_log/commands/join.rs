@@ -44,11 +44,8 @@ impl LogEngine {
             None => None,
             Some(Position::Sequence(seq)) => Some(seq),
             Some(Position::Clock(_)) => {
-                return Err(invalid(
-                    msg,
-                    "content.after is a position from a cluster with another design",
-                )
-                .into());
+                let reason = "content.after is a position from a cluster with another design";
+                return Err(invalid(msg, reason).into());
             }
         };
         let returns = core.agenda.note_rejoining(session, step.now)
@@ -69,10 +66,12 @@ impl LogEngine {
         let applied = self.storage.applied();
         let gap = after.filter(|after| *after > applied);
         if let Some(after) = gap.filter(|_| !join.accept_gap) {
-            let missing = format!("{} to {after}", applied + 1);
-            let message_id = msg.message_id.clone();
-            return Err(Blocked::Wait(RequestError::Behind { message_id, missing }));
+            self.must_have_applied(after, msg)?;
         }
+        // Said if the request reaches further back than what is kept.
+        let starts = self.storage.messages.history_start([room_id], after.unwrap_or(0));
+        let after = after.map(|after| self.storage.stamps().in_present_copy(room_id, after));
+        let after = after.transpose().map_err(|_| self.blocks.wait(request))?;
         let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
         let (history, last) =
             (self.storage.messages.history(), Seek::Last { count: limit, before: Index::MAX });
@@ -85,8 +84,6 @@ impl LogEngine {
         self.own_entries.remove(&(session.to_string(), room_id.clone()));
         core.create_room(room_id).remove_client(session);
         self.feeds.begin(session, room_id, replay);
-        // Said if the request reaches further back than what is kept.
-        let starts = self.storage.messages.history_start([room_id], after.unwrap_or(0));
         let joined = Joined {
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
             read_until: self.storage.read_until(user, room_id),

@@ -33,7 +33,7 @@ use self::password::{HashJob, Hashed, Proof};
 use self::queue::{Guesses, LoginQueue};
 use self::registrations::{check_applied_login, registers};
 use super::LogEngine;
-use crate::domain::content::{ClientJoin, LoginStatus, Profile};
+use crate::domain::content::{ClientJoin, LoginStatus, Position, Profile};
 use crate::domain::{Kind, Message, RequestError, Token};
 use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
@@ -287,6 +287,10 @@ impl LogEngine {
             if has_code || !is_known && self.storage.people.is_restricted(user) {
                 // Only an entry decides about a code. Without one, a restricted guest would read what a stranger reads.
                 return Err(Blocked::Wait(waits));
+            }
+            // Without an entry, this server may be behind the client, and would repeat private messages.
+            if let Some(Position::Sequence(after)) = join.after {
+                self.must_have_applied(after, msg)?;
             }
             // The client can still read. Others do not see it.
             self.logins.has_unseen = true;

@@ -226,7 +226,10 @@ impl LogEngine {
             }
         }
         for session in core.clients.keys() {
-            self.feeds.replay_private(&self.storage, session, shown);
+            // A running replay has not come as far as `shown`.
+            if !self.feeds.is_replaying(session, PRIVATE) {
+                self.feeds.replay_private(&self.storage, session, shown);
+            }
         }
         if self.storage.messages.history_start(self.storage.rooms(), shown).is_some() {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::LogEngine;
 use crate::domain::content::{RoomStatus, UserStatus, UsersRequest};
 use crate::domain::request_checks::parse;
-use crate::domain::{Index, Message};
+use crate::domain::{Index, Message, RequestError};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::engine::{Engine, Reader};
 
 pub(super) mod account_rooms;
@@ -83,6 +83,16 @@ pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -
 }
 
 impl LogEngine {
+    /// Waits until this server has applied the entry `seen`, which the sender of `msg` has got from another server.
+    pub(crate) fn must_have_applied(&self, seen: Index, msg: &Message) -> Handled {
+        let applied = self.storage.applied();
+        if seen <= applied {
+            return Ok(());
+        }
+        let (message_id, missing) = (msg.message_id.clone(), format!("{} to {seen}", applied + 1));
+        Err(Blocked::Wait(RequestError::Behind { message_id, missing }))
+    }
+
     /// Waits until this server has applied everything that was committed when `msg` arrived, so that its answer is
     /// linearizable.
     pub(crate) fn must_be_current(&mut self, session: &str, msg: &Message) -> Handled {

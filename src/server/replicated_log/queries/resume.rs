@@ -5,12 +5,11 @@
 
 use super::replay::OrderedReplay;
 use super::{Core, Handled, LogEngine, Request, not_ready};
+use crate::domain::Message;
 use crate::domain::content::Position;
 use crate::domain::content::membership::{Resume, Resumed};
 use crate::domain::request_checks::parse;
-use crate::domain::{Message, RequestError};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::core::Blocked;
 use crate::server::core::replays::REPLAYS_MAX;
 use crate::server::replicated_log::commands::presence::is_settled;
 
@@ -18,10 +17,7 @@ use crate::server::replicated_log::commands::presence::is_settled;
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     let (Resume { after }, applied) = (parse(msg)?, engine.storage.applied());
-    if after > applied {
-        let (message_id, missing) = (msg.message_id.clone(), format!("{} to {after}", applied + 1));
-        return Err(Blocked::Wait(RequestError::Behind { message_id, missing }));
-    }
+    engine.must_have_applied(after, msg)?;
     if !is_settled(engine, core, session) {
         return Err(not_ready(&msg.message_id, "earlier requests are not committed yet"));
     }

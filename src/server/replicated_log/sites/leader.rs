@@ -187,7 +187,7 @@ impl Leader {
                 self.take(site, needs, vec![change], cx);
             }
             Packet::Click(bot, content) => {
-                super::clicks::queue(cx.engine, bot, content, None, cx.step)
+                super::clicks::queue(cx.engine, bot, content, None, cx.step);
             }
             Packet::Typing { .. } | Packet::Online(..) => hints::pass_on(packet, cx),
         }

@@ -233,14 +233,21 @@ fn answer(
         }
         Word::Rewind { base, last, .. } if proposed.is_none() => {
             let base = Some((base, stamps.index_up_to(room_id, base).ok()?));
-            *proposed = cx.append(Change::Rewind { room_id: room_id.into(), last, base });
+            *proposed =
+                cx.append(Change::Rewind { room_id: room_id.into(), last, base, tail: Vec::new() });
             return None;
         }
         Word::Drop(last) => {
             // What an earlier owner of a name has written is at this site alone.
             let mut users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
             if last == version && last > 0 && !users.any(|it| storage.people.has_namesake(it)) {
-                cx.append(Change::Rewind { room_id: room_id.into(), last, base: None })?;
+                // A conversation leaves with its person, whose sessions here end.
+                let tail = if partners(room_id).is_some() {
+                    Vec::new()
+                } else {
+                    stamps.tail(room_id).ok()?
+                };
+                cx.append(Change::Rewind { room_id: room_id.into(), last, base: None, tail })?;
             }
             return Some(Next::Done);
         }

@@ -205,3 +205,19 @@ fn a_join_that_is_applied_again_after_a_removal_does_not_count() {
     let is_told = cluster.node("n1").managed_rooms["lobby"].client_ids.len() == 1;
     assert_eq!(is_told, !rooms[0].is_empty(), "her client knows whether she is in the room");
 }
+
+#[test]
+fn a_server_with_a_full_disk_welcomes_no_client_that_has_seen_more() {
+    let mut cluster = three();
+    cluster.stall("n3", "n1", true);
+    cluster.log_of("n1").set_fault(Some("No space left on device"));
+    cluster.member("n2", "alice", "lobby");
+    let seen = cluster.node("n2").log_engine().unwrap().storage.applied();
+    let join = ClientJoin { after: Some(Position::Sequence(seen)), ..joining("bob") };
+    let bob = hello(&mut cluster, "bob", &join);
+    assert!(got(&mut cluster, &bob).is_empty());
+    cluster.log_of("n1").set_fault(None);
+    cluster.stall("n3", "n1", false);
+    cluster.advance(400);
+    assert_eq!(got(&mut cluster, &bob), ["ACK"]);
+}

@@ -23,6 +23,8 @@ fn a_person_takes_logins_marks_and_private_rooms_along() {
         "notes",
         json!({"mark": "saved", "index": world.index(1, "notes", "keep")}),
     );
+    let followed = json!({"mark": "followed", "index": world.index(1, "lobby", "hello")});
+    world.done("bob", "MARK", "lobby", followed);
     world.say("cem", "lobby", "look, @bob");
     world.say("cem", "bob+cem", "unread");
     world.agree();
@@ -41,6 +43,7 @@ fn a_person_takes_logins_marks_and_private_rooms_along() {
     let marks = &world.state(0).marks;
     assert!(marks.saved("bob").eq([("notes", world.index(0, "notes", "keep"))]));
     assert!(marks.inbox("bob").iter().map(|it| it.index).eq([world.index(0, "lobby", "@bob")]));
+    assert_eq!(marks.by_user()["bob"].threads, [(world.index(0, "lobby", "hello"), true)].into());
     world.say("cem", "bob+cem", "moved");
     assert_eq!(world.texts(0, "bob+cem"), ["keep", "unread", "moved"]);
 }
@@ -200,4 +203,78 @@ fn a_private_title_is_taken_at_all_sites_and_a_twin_from_a_cut_gets_no_private_t
         };
         assert_eq!([found("ann"), found("bob")], [json!(["draft", "offer"]), json!(["offer"])]);
     }
+}
+
+#[test]
+fn a_mention_crosses_a_move_and_a_read_one_stays_read() {
+    let mut world = World::team(1, 0);
+    world.done("ann", "CREATE", "board", json!({}));
+    world.enter("ann", "board");
+    world.agree();
+    world.cut_off(0);
+    world.done("ann", "INVITE", "board", json!({"user": "bob"}));
+    world.say("ann", "board", "look, @bob");
+    world.order(2, "SITE", json!({"kind": "move", "subject": "person:bob", "to": "s2"}));
+    world.until("bob has moved", |world| !world.state(2).sites.is_elsewhere("bob"));
+    world.people.insert("bob".into(), Person::new(2, "bob"));
+    world.cuts.clear();
+    world.until("the room is copied", |world| !world.texts(2, "board").is_empty());
+    let is_read = |world: &World, site| {
+        let (inbox, index) =
+            (world.state(site).marks.inbox("bob"), world.index(site, "board", "@bob"));
+        inbox.iter().find(|item| item.index == index).map(|item| item.is_read)
+    };
+    assert_eq!(is_read(&world, 2), Some(false));
+
+    world.enter("bob", "board");
+    world.done("bob", "READ", "board", json!({"until": world.state(2).log_time_ms()}));
+    world.until("the first home has no copy", |world| world.texts(1, "board").is_empty());
+    send(&mut world, "person:bob", "s1");
+    world.until("bob has moved back", |world| !world.state(1).sites.is_elsewhere("bob"));
+    assert_eq!(is_read(&world, 1), Some(true));
+}
+
+#[test]
+fn a_conversation_with_an_erased_account_stays_with_the_other_person() {
+    let mut world = World::team(1, 0);
+    world.say("cem", "bob+cem", "mine");
+    world.order(0, "ACCOUNT", json!({"kind": "erase", "name": "bob"}));
+    world.people.remove("bob");
+    world.agree();
+    send(&mut world, "site:s1", "s0");
+    world.until("the site is removed", |world| {
+        assert!(world.texts(0, "bob+cem").is_empty());
+        world.state(2).sites.directory().site("s1").is_none()
+    });
+    world.kill(1);
+    let edit = json!({"index": world.index(2, "bob+cem", "mine"), "text": "still mine"});
+    world.done("cem", "EDIT", "bob+cem", edit);
+    world.advance(5000);
+    assert_eq!(world.texts(2, "bob+cem"), ["still mine"]);
+    assert!(world.texts(0, "bob+cem").is_empty());
+}
+
+#[test]
+fn a_client_that_slept_while_its_room_was_copied_again_gets_each_message_once() {
+    let mut world = World::team(1, 0);
+    world.done("ann", "CREATE", "board", json!({}));
+    world.enter("ann", "board");
+    world.done("ann", "INVITE", "board", json!({"user": "bob"}));
+    world.agree();
+    world.enter("bob", "board");
+    world.say("bob", "board", "seen");
+    let mut asleep = world.people.remove("bob").unwrap();
+    asleep.end = None;
+    world.say("ann", "board", "missed");
+    world.agree();
+    world.done("ann", "INVITE", "board", json!({"user": "bob", "remove": true}));
+    world.until("the copy is dropped", |world| world.texts(1, "board").is_empty());
+    world.say("ann", "board", "meanwhile");
+    world.done("ann", "INVITE", "board", json!({"user": "bob"}));
+    world.agree();
+    world.people.insert("bob".into(), asleep);
+    world.say("bob", "board", "back");
+    let heard: Vec<_> =
+        world.people["bob"].heard_of("CHAT", "board").map(|chat| &chat["content"]).collect();
+    assert_eq!(heard, ["seen", "missed", "meanwhile", "back"]);
 }

@@ -33,7 +33,7 @@ impl World {
         }
     }
 
-    /// Gives the clients ordinary lines, once their connections have stopped breaking. The narrowest line of a plan carries some 85
+    /// Gives the clients ordinary lines, once their connections have stopped breaking. The narrowest line of a plan carries some 110
     /// messages a second, so a long history would outlast the time for recovery, whatever the servers do.
     pub(in crate::sim::world) fn widen_lines(&mut self, healed_at: Micros) {
         if self.agenda.now() > healed_at + BREAK_ON {
