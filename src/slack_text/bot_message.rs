@@ -160,7 +160,7 @@ impl Sorter {
                 known
                     if SHOWN.contains(&known) || block["url"].is_string() && known == "button" =>
                 {
-                    shown.push(block.clone())
+                    shown.push(block.clone());
                 }
                 other => {
                     if !["section", ""].contains(&other) {

@@ -98,7 +98,7 @@ pub(super) fn post_ephemeral(method: &mut Method) -> Outcome<Value> {
     match method.bot.ask(Message::of(Kind::Command, "").with_content(&reply)) {
         // Slack does not promise the delivery either.
         Err(error) if error.code() == "UNKNOWN_USER" => {
-            _ = method.warnings.insert("user_not_connected".into())
+            _ = method.warnings.insert("user_not_connected".into());
         }
         answer => _ = answer.map_err(Failure::naming("NOT_FOUND", "user_not_in_channel"))?,
     }

@@ -43,7 +43,7 @@ fn a_person_takes_logins_marks_and_private_rooms_along() {
     let marks = &world.state(0).marks;
     assert!(marks.saved("bob").eq([("notes", world.index(0, "notes", "keep"))]));
     assert!(marks.inbox("bob").iter().map(|it| it.index).eq([world.index(0, "lobby", "@bob")]));
-    assert_eq!(marks.by_user()["bob"].threads, [(world.index(0, "lobby", "hello"), true)].into());
+    assert_eq!(marks.choice_of_thread("bob", world.index(0, "lobby", "hello")), Some(true));
     world.say("cem", "bob+cem", "moved");
     assert_eq!(world.texts(0, "bob+cem"), ["keep", "unread", "moved"]);
 }
