@@ -60,6 +60,7 @@ pub(super) fn run_verify(
     #[cfg(not(feature = "replicated-log"))]
     let folder = &args.folder;
     let (verified, _) = verify::<Replay>(folder, key.as_ref())?;
+    crate::storage::check_file_names(folder)?;
     #[cfg(feature = "replicated-log")]
     if verified.cluster_id.is_some() || args.head.is_some() {
         check_state(args, &source, key.as_ref())?;

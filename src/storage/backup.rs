@@ -185,6 +185,12 @@ pub(crate) fn copy_folder<R: Reader>(
 ///
 /// Not detected: lines that are missing at the end. The other servers notice that when this one starts.
 pub fn verify<R: Reader>(folder: &Path, key: Option<&Key>) -> Result<(Verified, R), StartError> {
+    // A lost block comes first: it may be what the reader misses.
+    check_log(folder, key, |read, blocks| blocks.check().and(read))
+}
+
+/// Refuses a directory among the log files of `folder`. It can stop a server, but must not prevent a restore or an export.
+pub(crate) fn check_file_names(folder: &Path) -> Result<(), StartError> {
     // The check of the log reports a folder that cannot be listed.
     if let Ok(Some(path)) = segment::misnamed_directory(&folder.join("log")) {
         let problem =
@@ -192,8 +198,7 @@ pub fn verify<R: Reader>(folder: &Path, key: Option<&Key>) -> Result<(Verified, 
                 .into();
         return Err(StartError::Data { path, problem, source: None });
     }
-    // A lost block comes first: it may be what the reader misses.
-    check_log(folder, key, |read, blocks| blocks.check().and(read))
+    Ok(())
 }
 
 /// The result of `work` for the contents of `folder`. Unlike [`verify`] it reads only the blocks that `work` needs. `work` is repeated if

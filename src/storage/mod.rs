@@ -61,6 +61,7 @@ pub mod stored;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use backup::check_file_names;
 pub use backup::{Reader, Verified, back_up, verify};
 pub use data_folder::DataFolder;
 pub use file_log::{FileLog, LogOptions};

@@ -45,7 +45,7 @@ fn a_log_is_copied_while_it_grows_and_loses_old_files() {
 
     let misnamed = from.join("log").join(segment::length_name(9999, 1));
     fs::create_dir(&misnamed).unwrap();
-    assert!(verify::<()>(&from, None).unwrap_err().to_string().contains("named like a file"));
+    assert!(check_file_names(&from).unwrap_err().to_string().contains("named like a file"));
     fs::remove_dir(misnamed).unwrap();
 
     // A server that used the backup may have written other records.
