@@ -117,6 +117,7 @@ class Orders(MachineCase):
         self.assertTrue(old)
 
         # Another spelling of the directory makes a renewal due.
+        self.pebble.restart()
         self.pebble.point(CHAT, NOBODY)
         before, again = self.pebble.count_orders(), [re.sub("/dir$", "/dir?", it) for it in self.domain]
         for _ in range(7):

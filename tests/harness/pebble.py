@@ -13,6 +13,8 @@ from pathlib import Path
 from tests.harness.servers import DEADLINE, listens, until
 
 DIRECTORY = "https://127.0.0.1:14000/dir"
+NAME_SERVER = "pebble-challtestsrv -dns01 127.0.0.1:53 -management 127.0.0.1:8055 -defaultIPv4= -defaultIPv6= -http01= -https01= -tlsalpn01="
+ACME_SERVER = "pebble -strict -config config -dnsserver 127.0.0.1:53"
 
 
 def enter_namespace() -> None:
@@ -30,7 +32,7 @@ def enter_namespace() -> None:
 
 
 class Pebble:
-    """Its certificates last for `seconds`. It validates each order anew, at the name's first address, and refuses some good nonces."""
+    """Its certificates last for `seconds`. It validates almost each order anew, at the name's first address, and refuses some good nonces."""
 
     def __init__(self, folder: Path, seconds: int) -> None:
         self.log, self.root, self.own = folder / "log", folder / "root.pem", folder / "own.pem"
@@ -41,17 +43,24 @@ class Pebble:
         ports = {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80, "tlsPort": 443}
         config = {**ports, "certificate": "own.pem", "privateKey": "own.key", "certificateValidityPeriod": seconds}
         (folder / "config").write_text(json.dumps({"pebble": config}))
-        commands = [
-            "pebble-challtestsrv -dns01 127.0.0.1:53 -management 127.0.0.1:8055 -defaultIPv4= -defaultIPv6= -http01= -https01= -tlsalpn01=",
-            "pebble -strict -config config -dnsserver 127.0.0.1:53",
-        ]
+        self.processes = [self.start(NAME_SERVER), self.start(ACME_SERVER)]
+
+    def start(self, command: str) -> subprocess.Popen[bytes]:
         env = {"PATH": os.environ["PATH"], "PEBBLE_VA_NOSLEEP": "1", "PEBBLE_AUTHZREUSE": "0", "PEBBLE_WFE_NONCEREJECT": "5"}
         with self.log.open("ab") as log:
-            self.processes = [subprocess.Popen(it.split(), cwd=folder, env=env, stdout=log, stderr=log) for it in commands]
+            return subprocess.Popen(command.split(), cwd=self.log.parent, env=env, stdout=log, stderr=log)
+
+    def restart(self) -> None:
+        """Forgets all accounts and validations. Despite PEBBLE_AUTHZREUSE=0, pebble reuses a validation for one order in 100."""
+        with self.processes.pop() as server:
+            server.kill()
+        self.processes.append(self.start(ACME_SERVER))
+        self.wait()
 
     def wait(self) -> None:
         until("pebble runs", lambda: all(listens("127.0.0.1", port) for port in (53, 8055, 14000, 15000)))
-        self.root.write_bytes(self.ask("https://127.0.0.1:15000/roots/0"))
+        with self.root.open("ab") as roots:
+            roots.write(self.ask("https://127.0.0.1:15000/roots/0"))
 
     def ask(self, url: str, body: object = None) -> bytes:
         tls = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.own))
