@@ -43,8 +43,8 @@ const WAIT_TOLD_AFTER: Duration = Duration::from_secs(2);
 /// How often a longer wait is logged.
 const WAIT_TOLD_EVERY: Duration = Duration::from_secs(5);
 
-/// How often silent sessions are looked for.
-const RENEW_INTERVAL: Duration = Duration::from_secs(60);
+/// How often silent sessions are looked for. Sessions expire by the wall clock, so a leap of that clock counts here, too.
+const RENEW_INTERVAL_MS: u64 = 60_000;
 
 /// How often to look for old messages, and to compare the clients here with the log.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,8 +62,8 @@ pub(super) struct Upkeep {
     forget_at: Option<Instant>,
     /// When to compare the clients here with the log next.
     correct_at: Option<Instant>,
-    /// When to look for silent sessions next.
-    renew_at: Option<Instant>,
+    /// The wall time of the last look for silent sessions.
+    renewed_ms: u64,
     /// When to log next what this server waits for, and whether that was logged before. `None` if it waits for nothing.
     wait: Option<(Instant, bool)>,
     /// The last term and leader that were handled.
@@ -153,7 +153,8 @@ impl LogEngine {
         if self.logins.expires_by(self.storage.log_time_ms()) {
             self.end_invalid_sessions(core, step);
         }
-        if is_due(&mut self.upkeep.renew_at, RENEW_INTERVAL, step.now) {
+        if step.wall_ms.abs_diff(self.upkeep.renewed_ms) >= RENEW_INTERVAL_MS {
+            self.upkeep.renewed_ms = step.wall_ms;
             // The replicated state forgets sessions that were silent for a day.
             self.end_invalid_sessions(core, step);
             self.renew_sessions(core, step);
