@@ -17,7 +17,8 @@ use crate::domain::ids::partners;
 use crate::domain::provider;
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::files::{Files, Owner};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::rooms::members::Rank;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 use crate::server::chat_state::{
     Account, Decoded, Effect, People, PeopleEditor, ReplicatedStorage, Rights,
 };
@@ -140,9 +141,22 @@ impl PeopleEditor<'_> {
         let Ok(account) = self.people.account_mut(name) else { return };
         if !self.sites.is_elsewhere(name) {
             account.return_without_logins();
+            if self.now.has_rules(V0_7) {
+                self.accept_invitations(name);
+            }
         } else if former == self.sites.directory.own {
             account.give_up_logins(self.now.index);
             self.edit_rooms().edit_marks().keep_list_only(name);
+        }
+    }
+
+    /// Lists the public rooms whose homes have admitted `name`. The account's lost site may never have heard of these invitations.
+    fn accept_invitations(&mut self, name: &str) {
+        let mut editor = self.edit_rooms();
+        for room_id in editor.rooms.rooms_of(name, Rank::Invited) {
+            if !editor.rooms.is_private(&room_id) {
+                editor.enter(name, &room_id);
+            }
         }
     }
 }
