@@ -237,6 +237,7 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     let of_five: &[(u64, &str)] = &[
         (476, "a copy was given up under a waiting client, who was told NOT_READY, not BEHIND"),
         (1262, "a run ended before its readers had read everything"),
+        (1_233_125, "the simulator's narrow lines stayed narrow after the faults"),
     ];
     for (seed, _) in of_five {
         run_seeds(*seed..seed + 1, &Options { nodes: Some(5), ..Options::default() });

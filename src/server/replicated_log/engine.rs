@@ -25,7 +25,7 @@ use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
-use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
+use crate::server::core::{Blocked, ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
@@ -104,7 +104,11 @@ impl Engine for LogEngine {
             must_all_run(since, &self.storage, &self.log, msg)?;
         }
 
-        (handler_of(msg).request)(self, core, request)?;
+        match (handler_of(msg).request)(self, core, request) {
+            Err(Blocked::Refuse(_) | Blocked::RefuseBecause(..) | Blocked::RefuseAs(..))
+                if sites::answer_repeat(self, core, request) => {}
+            handled => handled?,
+        }
         if msg.kind() == Kind::Typing {
             sites::hear(self, core, (request.user, msg), request.step);
         }

@@ -30,6 +30,10 @@ pub(super) fn settle(_: &mut LogEngine, _: &mut Core, _: &Step) {}
 
 pub(super) fn after_snapshot(_: &mut LogEngine, _: &mut Core, _: &Step) {}
 
+pub(super) fn answer_repeat(_: &mut LogEngine, _: &mut Core, _: Request) -> bool {
+    false
+}
+
 pub(super) fn dialled(_: &mut LogEngine, _: &mut Core, _: (ConnId, &str), _: &Step) {}
 
 pub(super) fn hear(_: &mut LogEngine, _: &mut Core, _: (&str, &Message), _: &Step) {}

@@ -17,7 +17,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
     if !core.presence.has_other_session(&kick.user, room_id, "")
         && !engine.storage.rights().members(room_id).contains(&kick.user)
-        && !engine.storage.sites.is_waiting((request.session, &message_id))
     {
         let reason = format!("{} is not in {room_id}", kick.user);
         return Err(RequestError::UnknownUser { message_id, reason }.into());

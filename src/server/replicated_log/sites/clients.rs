@@ -10,7 +10,7 @@ use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Notice, Stamp};
 use crate::server::chat_state::{Decoded, Effect};
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::commands::handler_of;
+use crate::server::replicated_log::commands::{handler_after, handler_of};
 use crate::server::replicated_log::pipeline::Committed;
 use crate::server::replicated_log::upkeep::is_due;
 use crate::server::replicated_log::{keep_while_used, refuse_all};
@@ -23,6 +23,8 @@ const PATIENCE_MS: u64 = 15_000;
 /// The same for a client that stays in its rooms. The gateway of IRC gives up after 6 s.
 const MEMBER_PATIENCE_MS: u64 = 4000;
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+/// How many outcomes are kept for [repeats](answer_repeat).
+const FINISHED_MAX: usize = 256;
 
 fn wait(engine: &mut LogEngine, core: &mut Core, answer: &Answer, _: &Step) {
     if let Effect::Deferred(number) = answer.applied
@@ -32,6 +34,29 @@ fn wait(engine: &mut LogEngine, core: &mut Core, answer: &Answer, _: &Step) {
         answers.retain(|it| it.conn != answer.conn);
         answers.push(answer.clone());
     }
+}
+
+/// If `request` repeats an entry of the outbox, its client gets the outcome of that entry. Returns whether it does.
+///
+/// The sender may have lost the room since the first attempt, which also ends its connection. A refusal would deny a change that the home makes.
+pub(crate) fn answer_repeat(engine: &mut LogEngine, core: &mut Core, request: Request) -> bool {
+    let Request { conn, session, msg, step, .. } = request;
+    let is_repeated = |entry: &Decoded| {
+        entry.duplicate_key() == Some((session, &msg.message_id))
+            && (entry.kind(), &entry.room_id) == (msg.kind(), &msg.room_id)
+    };
+    let queued = engine.storage.sites.outbox().queues.values().flatten();
+    let mut queued = queued.map(|(number, (entry, _))| (entry, Effect::Deferred(*number)));
+    let first = queued.find(|(entry, _)| is_repeated(entry)).or_else(|| {
+        let (entry, effect) =
+            engine.services.sites.finished.iter().find(|(entry, _)| is_repeated(entry))?;
+        // A client that still has the room may be using the id for a new request.
+        engine.must_be_in(core, request).is_err().then_some((entry, *effect))
+    });
+    let Some((entry, applied)) = first else { return false };
+    let answer = Answer { conn, entry: entry.clone(), applied };
+    (handler_after(&answer.entry, applied).answer)(engine, core, &answer, step);
+    true
 }
 
 /// Answers the programs and operators whose entries will wait for long. Other clients wait for their acknowledgement.
@@ -127,6 +152,11 @@ fn finish(
         engine.services.sites.awaited.remove(&number).unwrap_or_default()
     {
         done.answer_too(Answer { conn, entry: own.at(entry.seq, own.timestamp), applied });
+    }
+    if entry.kind() != Kind::Chat && !entry.room_id.is_empty() {
+        let finished = &mut engine.services.sites.finished;
+        finished.push_front((entry.clone(), applied));
+        finished.truncate(FINISHED_MAX);
     }
     // The leader drops the repeat of a message that is stored by now.
     let stored =

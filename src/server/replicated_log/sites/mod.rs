@@ -40,7 +40,7 @@ mod requests;
 
 pub(super) use logins::chosen_logins;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::LogEngine;
 use super::commands::{Handler, PLAIN};
@@ -50,10 +50,11 @@ use crate::domain::{ClusterId, Index, Kind, RequestError, ServerState};
 use crate::network::ConnId;
 use crate::server::chat_state::sites::Stamp;
 use crate::server::chat_state::sites::directory::{Class, Subject};
+use crate::server::chat_state::{Decoded, Effect};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::step::Step;
 pub(super) use clicks::send_click;
-pub(super) use clients::{DEFERRED, after_snapshot, must_be_at_home};
+pub(super) use clients::{DEFERRED, after_snapshot, answer_repeat, must_be_at_home};
 pub(super) use hints::hear;
 use leader::{Context, Leader};
 use link::Envelope;
@@ -69,6 +70,8 @@ pub(crate) struct Links {
     leader: Option<Box<Leader>>,
     /// The clients here that wait for an entry in the outbox, by its number.
     awaited: BTreeMap<Stamp, Vec<Answer>>,
+    /// The last commands in rooms that have left the outbox, the newest first, with their outcomes.
+    finished: VecDeque<(Decoded, Effect)>,
     /// The orders that wait until a site has gone, by connection and id; `None` until their entry is applied.
     removals: BTreeMap<(ConnId, String), Option<(Subject, Answer)>>,
     /// Where an operator has found other sites, whose records here may be outdated.
