@@ -197,8 +197,10 @@ pub(super) fn restore_log(
     let verified = stored.write(&args.to, key)?;
     if let Some(cluster) = verified.cluster_id {
         let restored_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
-        let written =
-            original::write(&args.to, &Original { cluster, addresses, last, restored_ms });
+        let written = original::write(
+            &args.to,
+            &Original { cluster, addresses, last, restored_ms, disables_push: true },
+        );
         written.map_err(|error| {
             StartError::Other(format!("cannot write to {}: {error}", args.to.display()))
         })?;

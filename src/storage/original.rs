@@ -1,5 +1,5 @@
 //! `original.json` in a restored data folder: the cluster from which the folder was restored. No server needs it to run. Commands use it to
-//! check that the original is gone.
+//! check that the original is gone. The server uses it to disable push, and to find the bucket's files from before the backup.
 
 use std::io::{self, Write};
 use std::path::Path;

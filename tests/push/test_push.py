@@ -14,12 +14,41 @@ import urllib.request
 from pathlib import Path
 from unittest import mock
 
+from tests.harness.doors import join
+from tests.harness.machines import MachineCase, tokens_in
 from tests.harness.servers import ENV, Client, Cluster, until
 from tests.harness.stores import Relay
 from tests.push.service import Service, write_certificate
 
 PASSWORD = "a long enough phrase"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Restored(MachineCase):
+    def test_a_restored_chat_pushes_only_after_its_take_over(self):
+        certificate = self.folder() / "push.pem"
+        write_certificate(certificate)
+        self.enterContext(mock.patch.dict(ENV, SSL_CERT_FILE=str(certificate), ROUNDTABLE_PUSH_TO_LOOPBACK="1"))
+        (real, trial, joined), phone = self.machines(3), self.closing(Service(certificate)).device()
+        real.set_up("init")
+        join(real, "bob", real.operate("user", "add", "bob", "--invite").stdout.strip(), new_password=PASSWORD)
+        with Client(real, "bob", PASSWORD) as bob:
+            phone.subscribe(bob)
+        real.close()
+        restored = trial.set_up("init", "--restore", real.data, "--key-file", real.key)
+        joined.set_up("join", tokens_in(restored)[0])
+        for machine in (trial, joined):
+            # `init` and `join` do not pass ROUNDTABLE_PUSH_TO_LOOPBACK on.
+            machine.close()
+            machine.boot()
+        for machine in (trial, joined):
+            until("it has restarted", machine.is_ready)
+            with Client(machine, "bob", PASSWORD) as bob:
+                self.assertRaisesRegex(AssertionError, "push is disabled", bob.ask, "PUSH", content={"kind": "test"})
+        trial.operate(*re.search(r"backups take-over \w+", restored.stdout)[0].split())
+        with Client(trial, "bob", PASSWORD) as bob:
+            bob.ask("PUSH", content={"kind": "test"})
+        until("the test has arrived", phone.texts)
 
 
 class Push(unittest.TestCase):

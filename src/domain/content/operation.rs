@@ -89,6 +89,9 @@ pub(crate) struct Original {
     pub(crate) last: Index,
     /// The time of the restore, in milliseconds since 1970.
     pub(crate) restored_ms: u64,
+    /// False after a restore by version 0.6. Such a chat has always pushed, and an upgrade must not end that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) disables_push: bool,
 }
 
 /// The disk of the data folder, in MiB. Anybody may ask, and bytes would reveal the length of a message.

@@ -13,7 +13,9 @@ pub(crate) const NONE: &str = "none";
 pub(crate) const WORDS_FOR_NONE: [&str; 4] = [NONE, "off", "no", "false"];
 /// The settings that name a place outside the data folder.
 pub(crate) const PLACES: [&str; 2] = ["files-at", "backup-to"];
-/// Those that delete messages.
+/// The setting that turns push notifications on and off.
+pub(crate) const PUSH: &str = "push";
+/// The settings that delete messages.
 pub(crate) const RETENTION: [&str; 2] = ["retain", "retain-room"];
 
 /// Whether the flag `name` names a file with a secret. The value of the setting is the text of that file.
@@ -23,7 +25,7 @@ pub(crate) fn is_secret(name: &str) -> bool {
 
 /// Whether a value counts only for the chat that has set it, and waits in a restored one.
 pub(crate) fn is_of_one_chat(name: &str) -> bool {
-    PLACES.contains(&name) || name == "smtp-server"
+    PLACES.contains(&name) || ["smtp-server", PUSH].contains(&name)
 }
 
 pub(crate) fn is_of_provider(name: &str) -> bool {
@@ -142,7 +144,7 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// The places and the mail server that are disabled since this chat was restored from `original`.
+    /// The settings that are disabled since this chat was restored from `original`.
     pub(crate) fn inherited_from(&self, original: ClusterId) -> BTreeMap<String, Option<Text>> {
         let rows = self.rows.iter().filter(|row| is_of_one_chat(&row.name));
         rows.filter_map(|row| {

@@ -133,6 +133,7 @@ fn parts_taken(
         ),
         (orders, "the orders of certificates".into()),
         (waiting.contains_key("smtp-server"), "sending mail".into()),
+        (waiting.contains_key("push"), "sending push notifications".into()),
     ];
     parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
 }

@@ -17,7 +17,7 @@ use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_account};
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::{Answer, Committed};
-use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
+use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step, settings};
 
 /// How long a user has to read a message. The page reports what was read every 5 s.
 const DELAY: Duration = Duration::from_secs(7);
@@ -95,6 +95,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             PushEntry::Subscribe(to)
         }
         Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
+        Push::Test if !settings::push::is_enabled(engine, core) => {
+            return Err(refused("the chat's setting push is disabled; ask its operator").into());
+        }
         Push::Test => {
             must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
             if engine.storage.pushes.of(request.user).next().is_none() {

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Rules, choices, cluster_of, consequences, follow, keepers, report, values_of};
+use super::{Rules, choices, cluster_of, consequences, follow, keepers, push, report, values_of};
 use crate::domain::content::plan::Intent;
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::settings::WORDS_FOR_NONE;
@@ -76,6 +76,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     check_id(msg)?;
     engine.must_be_current(&conn.to_string(), msg)?;
+    // That entry will change the version of the settings.
+    if push::missing_choice(engine, core).is_some()
+        && engine.log.leader().as_ref() == Some(&core.server_id)
+    {
+        request.reply(core, &SettingsAnswer::Working);
+        return Ok(());
+    }
     follow(engine, core, step);
     let mut checked = Checked { version: engine.storage.settings.version(), ..Checked::default() };
     let refuse = |reason| refusal(msg, reason);
@@ -177,7 +184,7 @@ fn choose(
 /// The value that turns the setting `name` off, if `typed` asks for that. Most such settings are off by `default`.
 fn turned_off<'a>(name: &str, default: &'a str, typed: &str) -> Option<&'a str> {
     let off = match name {
-        "guests" | "passwords" => "no",
+        "guests" | "passwords" | "push" => "no",
         "retain" | "registration" => default,
         _ if default == NONE => NONE,
         _ => return None,

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use super::{LogEngine, refuse_all, sites};
 use crate::domain::content::mail::MailSettings;
 use crate::domain::content::settings::{
-    NONE, RETENTION, Report, Row, Source, Text, Values, is_chat_wide_flag, is_of_provider,
+    NONE, PUSH, RETENTION, Report, Row, Source, Text, Values, is_chat_wide_flag, is_of_provider,
     is_of_stores, is_secret, part_of,
 };
 use crate::domain::{ClusterId, Index, Kind, Message, NodeId};
@@ -26,6 +26,7 @@ use crate::server::step::Step;
 mod change;
 mod consequences;
 mod mail;
+pub(crate) mod push;
 mod rules;
 
 pub(super) use change::HANDLER;
@@ -170,6 +171,17 @@ pub(crate) fn backups_kept_by_others(engine: &LogEngine, core: &Core) -> usize {
 pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
     let settings = &engine.services.settings;
     let row = |[name, own, default]: [String; 3]| {
+        if name == PUSH
+            && let waits @ Some(_) = push::inherited(engine, core)
+        {
+            return Row {
+                name,
+                value: "no".into(),
+                source: Source::Default,
+                overrides: None,
+                waits,
+            };
+        }
         let shown = |text: &str| {
             if is_secret(&name) && text != NONE { "(secret)" } else { text }.to_string()
         };

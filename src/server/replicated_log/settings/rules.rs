@@ -28,6 +28,7 @@ pub(crate) struct Rules {
     file_quota: u64,
     chat_url: Option<String>,
     push_contact: Option<String>,
+    sends_pushes: bool,
     mail: MailRules,
 }
 
@@ -45,6 +46,7 @@ impl Default for Rules {
             file_quota: FILE_QUOTA,
             chat_url: None,
             push_contact: None,
+            sends_pushes: true,
             mail: MailRules::default(),
         }
     }
@@ -70,6 +72,7 @@ impl Rules {
             file_quota: settings.file_quota,
             chat_url: settings.chat_url.clone(),
             push_contact: settings.push_contact.clone(),
+            sends_pushes: true,
             mail: MailRules::default(),
         }
     }
@@ -104,6 +107,7 @@ impl Rules {
         match name {
             "chat-url" => self.chat_url = given.map(web_url).transpose()?,
             "push-contact" => self.push_contact = given.map(contact).transpose()?,
+            "push" => self.sends_pushes = yes_or_no(text)?,
             "guests" => self.takes_guests = yes_or_no(text)?,
             "registration" => match &*keyword(text) {
                 how @ ("open" | "closed") => self.is_registration_open = how == "open",
@@ -157,6 +161,7 @@ impl Rules {
             ("bytes-per-day", bytes(self.limits.bytes_per_day)),
             ("file-bytes-max", bytes(self.file_bytes_max)),
             ("file-quota", bytes(self.file_quota)),
+            ("push", if self.sends_pushes { "yes" } else { "no" }.into()),
         ]
         .into_iter()
         .chain(self.mail.texts())
@@ -201,7 +206,7 @@ mod tests {
 
     #[test]
     fn each_rule_can_be_set_and_is_stored_in_one_spelling() {
-        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,|2 days|1,000|7|8|9%|1.5GB|0|1024MiB";
+        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No";
         let (mut rules, defaults) = (Rules::default(), Rules::default().texts());
         for ((name, default), text) in defaults.into_iter().zip(typed.split('|')) {
             rules.set(name, text).unwrap();

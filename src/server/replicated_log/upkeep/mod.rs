@@ -126,6 +126,7 @@ impl LogEngine {
         let is_leader = self.log.state() == ServerState::Leader;
         self.services.push.tick(self.storage.applied(), is_leader, step.now);
         if is_leader {
+            settings::push::append_missing_choice(self, core, step);
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
                 self.forget_when_due(core, step);
             }

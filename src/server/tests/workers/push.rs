@@ -2,6 +2,7 @@ use super::*;
 use crate::domain::Secret;
 use crate::domain::content::Role;
 use crate::domain::content::login::Passwords;
+use crate::domain::content::operation::Original;
 use crate::server::chat_state::push::PushKey;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::test_cluster::add_account;
@@ -96,5 +97,32 @@ fn a_login_that_is_turned_off_gets_no_notification() {
         });
         play.run_for(12);
         assert!(play.sent.is_empty(), "{passwords}");
+    }
+}
+
+#[test]
+fn a_restored_chat_sends_nothing_until_push_is_set_unless_version_0_6_has_restored_it() {
+    for (disables_push, value, counts) in [
+        (true, Some("yes"), [0, 2]),
+        (true, None, [0, 2]),
+        (true, Some("off"), [0, 0]),
+        (false, None, [2, 2]),
+    ] {
+        let mut play = with_mentions((0, Outcome::Success));
+        play.cluster.step(&"n1".into(), |node, step| {
+            let (engine, core) = node.parts::<LogEngine>().unwrap();
+            core.cluster.original = Some(Original {
+                cluster: "5d1b0c0a9e51d20b".parse().unwrap(),
+                addresses: [].into(),
+                last: engine.storage.applied(),
+                restored_ms: step.wall_ms,
+                disables_push,
+            });
+        });
+        play.run_for(10);
+        let before = play.sent.len();
+        play.operate("SETTINGS", json!({"values": {"push": value}}));
+        play.run_for(3);
+        assert_eq!([before, play.sent.len()], counts, "{disables_push} {value:?}");
     }
 }

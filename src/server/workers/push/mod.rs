@@ -21,7 +21,7 @@ use crate::server::chat_state::Overview;
 use crate::server::chat_state::push::Subscribed;
 use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
-use crate::server::replicated_log::{LogEngine, is_due};
+use crate::server::replicated_log::{LogEngine, is_due, settings};
 pub(crate) use client::Outcome;
 use client::{LASTS_MS, PushClient, draw_key};
 use schedule::Schedule;
@@ -75,7 +75,13 @@ impl Worker for Pusher {
     fn settings(engine: &LogEngine, core: &Core) -> Option<PushSettings> {
         let (contact, outbound) =
             (core.settings.push_contact.clone(), core.settings.outbound.clone());
-        Some(PushSettings { secret: engine.storage.pushes.key.as_ref()?.secret, contact, outbound })
+        let key = engine
+            .storage
+            .pushes
+            .key
+            .as_ref()
+            .filter(|_| settings::push::is_enabled(engine, core))?;
+        Some(PushSettings { secret: key.secret, contact, outbound })
     }
 
     fn new(_: PushSettings) -> Self {
