@@ -37,7 +37,9 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     }
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
-    if !reports.is_empty() && reports.values().all(|report| report.has_lost_backups) {
+    if reports.values().any(|report| report.has_lost_backups)
+        && reports.values().all(|report| report.value("backup-to").is_none())
+    {
         findings.push(Condition::BackupsEnded.trouble(
             "This chat had automatic backups, and makes none now.".into(),
             "Give them a place: roundtable settings set backup-to PLACE. To go on without backups, give none as the place.",

@@ -48,6 +48,16 @@ class Consequences(MachineCase):
         self.assertIn(real_id, run("backups", "try", *source).stdout)
         self.assertNotIn("another chat", real.operate("explain").stdout)
 
+    def test_a_backup_location_that_leaves_the_settings_file_is_reported(self):
+        [chat] = self.machines(1)
+        chat.set_up("init", "--backup-to", self.folder())
+        chat.back_up()
+        for _ in range(2):
+            chat.restart(backup_to=None)
+            self.assertIn("makes none now", chat.operate("explain", "--check", code=1).stdout)
+        chat.operate("settings", "set", "backup-to", "none")
+        self.assertNotIn("makes none now", chat.operate("explain").stdout)
+
     def test_the_end_of_backups_is_announced_and_reported_until_it_is_chosen(self):
         [chat], place = self.machines(1), self.folder()
         chat.set_up("init")

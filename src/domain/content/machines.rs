@@ -17,6 +17,9 @@ pub(crate) struct Machines {
     pub(crate) addresses: BTreeMap<NodeId, Address>,
     /// This machine's [chat-wide flags](super::settings::is_chat_wide_flag). A data folder is not encrypted, so secrets are left out.
     pub(crate) flags: Values,
+    /// Whether an earlier record had the flag `backup-to`, and this one does not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) had_backups: bool,
 }
 
 impl Machines {

@@ -119,6 +119,11 @@ impl MembershipManager {
         self.machines.addresses.get(id).or_else(|| self.first_address(id))
     }
 
+    /// Whether this data folder has ever run with the flag `backup-to`.
+    pub(crate) fn has_had_backups(&self) -> bool {
+        self.machines.had_backups || self.machines.flags.contains_key("backup-to")
+    }
+
     /// Journals `machines`, unless the journal has the same values.
     pub(crate) fn record_machines(&mut self, machines: Machines, step: &Step) {
         if machines != self.machines {

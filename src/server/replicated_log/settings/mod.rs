@@ -167,6 +167,17 @@ pub(crate) fn backups_kept_by_others(engine: &LogEngine, core: &Core) -> usize {
     kept.max().unwrap_or(0)
 }
 
+/// Whether the chat or this machine has had a `backup-to`, which neither an operator's `none` nor another machine's flag replaces.
+fn expects_backups(engine: &LogEngine) -> bool {
+    let chosen = engine.storage.settings.choices().get("backup-to");
+    let mut of_others =
+        engine.services.settings.heard.values().filter_map(|flags| flags.get("backup-to"));
+    chosen.map_or_else(
+        || engine.log.membership.has_had_backups() && of_others.all(|place| place.0 == NONE),
+        |choice| choice.text.as_ref().is_none_or(|text| text.0 != NONE),
+    )
+}
+
 /// Each setting, and where its value comes from.
 pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
     let settings = &engine.services.settings;
@@ -205,9 +216,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
         let is_old = engine.log.membership.disks.release_of(id) < MIGRATE_SINCE;
         needs_others && *id != core.server_id && (is_old || !settings.heard.contains_key(id))
     });
-    let chosen_place = engine.storage.settings.choices().get("backup-to");
-    let has_lost_backups = chosen_place
-        .is_some_and(|choice| choice.text.as_ref().is_none_or(|text| text.0 != NONE))
+    let has_lost_backups = expects_backups(engine)
         && rows.iter().any(|row| row.name == "backup-to" && row.value == NONE);
     Report {
         has_lost_backups,

@@ -43,7 +43,8 @@ impl MachineKeeper {
                 .then(|| (id.clone(), address.clone()))
         });
         let flags = self.flags.get_or_insert_with(|| settings.chat_wide_flags(core)).clone();
-        let machines = Machines { addresses: addresses.collect(), flags };
+        let had_backups = log.membership.has_had_backups() && !flags.contains_key("backup-to");
+        let machines = Machines { addresses: addresses.collect(), flags, had_backups };
         log.membership.record_machines(machines, step);
     }
 }
