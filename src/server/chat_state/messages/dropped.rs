@@ -7,7 +7,7 @@ use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::store::{MessageStore, Needs};
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7};
 use crate::server::chat_state::{Change, Effect, MessageEditor};
 
 /// The old messages that `entry` drops, and their room; no room means all rooms.
@@ -33,6 +33,9 @@ pub(crate) fn needs_of_forgetting(forget: &Forget, seq: Index) -> Needs {
 pub(crate) struct EraseReactions {
     pub(crate) reactions_of: String,
     pub(crate) index: Index,
+    /// Under the rules of 0.7: the only reaction to remove. The others may be from another owner of the name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) emoji: Option<String>,
 }
 
 impl super::MessageStorage {
@@ -95,8 +98,11 @@ impl MessageEditor<'_> {
             );
             return Effect::Nothing;
         };
+        let only = erase.emoji.as_ref().filter(|_| self.now.has_rules(V0_7));
         details.reactions.retain_mut(|reaction| {
-            reaction.by.retain(|by| by != user);
+            reaction
+                .by
+                .retain(|by| by != user || only.is_some_and(|emoji| *emoji != reaction.emoji));
             !reaction.by.is_empty()
         });
         self.messages.revise(&said, &details);

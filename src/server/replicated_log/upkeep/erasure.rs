@@ -15,21 +15,19 @@
 //! Leaves out: backups, and damaged files that a server has set aside.
 //!
 //! **Accounts.** The leader reads the rooms in which a removed account has written, a part at each tick, and appends an ERASE for each
-//! of its messages. Members are told as after any deletion. Then it goes through the rooms again for the reactions under that name.
+//! of its messages. Members are told as after any deletion. Then it goes through the rooms again for the account's reactions.
 //! A new leader starts from the beginning, and finds only what is left.
-
-use std::collections::BTreeSet;
 
 use serde::Serialize;
 
 use super::Appender;
-use crate::domain::content::Release;
+use crate::domain::content::{Cause, Release};
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::Erasure;
 use crate::server::chat_state::messages::dropped::EraseReactions;
-use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::{Erasure, MessageStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
@@ -170,7 +168,7 @@ impl Erased {
             return Some(());
         };
         if self.room_id != room_id {
-            (self.room_id, self.up_to) = (room_id.clone(), 0);
+            (self.room_id, self.up_to) = (room_id.clone(), erasure.since);
         }
         let found = storage.messages.next_reactions(&room_id, user, self.up_to).ok()?;
         let Some((own, last)) = found.filter(|_| self.up_to < erasure.removed) else {
@@ -180,13 +178,40 @@ impl Erased {
         let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
         for entry in own.iter().take(ERASED_MAX / 2) {
             storage.messages.must_have_target(&room_id, entry.about()).ok()?;
-            // The message comes first, because a new leader finds it only through the note of the change.
-            for index in BTreeSet::from([entry.about(), entry.seq()]) {
-                let erase = EraseReactions { reactions_of: user.clone(), index };
+            for erase in
+                erasures_of_row(&storage.messages, &room_id, user, (entry.seq(), entry.about()))
+                    .ok()?
+            {
                 self.proposed = self.append_erase(appender, core, &room_id, &erase, step)?;
             }
             self.up_to = entry.seq();
         }
         (own.len() <= ERASED_MAX / 2).then(|| self.up_to = last)
     }
+}
+
+/// The entries that erase what `user` has added with the `row`, which is about the message `target`.
+///
+/// A message lists its reactions only by name. The note of each reaction shows which owner of that name has made it.
+fn erasures_of_row(
+    messages: &MessageStorage,
+    room_id: &str,
+    user: &str,
+    (row, target): (Index, Index),
+) -> Read<Vec<EraseReactions>> {
+    let erase = |index, emoji| EraseReactions { reactions_of: user.into(), index, emoji };
+    let details = messages.details(room_id, row)?;
+    Ok(match details.cause {
+        Some(Cause::React { emoji, .. }) => {
+            let mut named = messages.details(room_id, target)?.reactions;
+            named.retain(|reaction| reaction.by.iter().any(|by| by == user));
+            let is_present = named.iter().any(|reaction| reaction.emoji == emoji);
+            let of_message = is_present.then(|| erase(target, (named.len() > 1).then_some(emoji)));
+            // The message comes first, because a new leader finds it only through the note.
+            of_message.into_iter().chain([erase(row, None)]).collect()
+        }
+        // Only a message from an import or from another site can have reactions without notes.
+        None if !details.imported && details.origin.is_none() => Vec::new(),
+        _ => vec![erase(row, None)],
+    })
 }

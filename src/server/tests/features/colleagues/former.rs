@@ -123,3 +123,34 @@ fn a_guest_with_the_name_of_an_erased_account_keeps_its_messages_and_learns_noth
     assert!(team.state().messages("alice+bob").is_empty());
     assert!(team.take(&guest).iter().all(|it| it["room_id"] != "alice+bob"));
 }
+
+#[test]
+fn an_erasure_keeps_the_reactions_of_other_owners_of_the_name() {
+    let mut team = Team::new();
+    let [alice, earlier, _] = &team.users.clone();
+    let react = |team: &mut Team, user: &End, reactions: &[(Index, &str)]| {
+        for (index, emoji) in reactions {
+            team.done(user, "REACT", "lobby", json!({"index": index, "emoji": emoji}));
+        }
+    };
+    let remove = AccountContent::Remove { name: "bob".parse().unwrap() };
+    let [old, shared] = ["old", "shared"].map(|text| team.say(alice, "lobby", text));
+    react(&mut team, earlier, &[(old, "🎉"), (shared, "🎉")]);
+    team.cluster.manage("n1", &remove);
+    team.cluster.account("n1", "bob", "sesame");
+    let (erased, new) = (team.bob_with("erased"), team.say(alice, "lobby", "new"));
+    react(&mut team, &erased, &[(shared, "👀"), (shared, "🚀"), (new, "👀")]);
+    team.cluster.manage("n1", &remove);
+    let guest = team.cluster.connect("n1");
+    team.log_in(&guest, "bob", json!({"secret": Secret::named("guest")}));
+    team.done(&guest, "JOIN_ROOM", "lobby", json!({}));
+    react(&mut team, &guest, &[(new, "🎉")]);
+    team.fill(alice);
+    team.erase("bob");
+    let messages = &team.state().messages;
+    for index in [old, shared, new] {
+        let details = messages.cache().patiently(|| messages.details("lobby", index)).unwrap();
+        assert_eq!(json!(details.reactions), json!([{"emoji": "🎉", "by": ["bob"]}]));
+    }
+    team.check_states();
+}
