@@ -78,6 +78,20 @@ class InBucket(MachineCase):
         new.set_up("init", "--restore", *source[:3])
         self.assertEqual(bot.ask(new, "GET", f"files/{later}"), (200, b"later"))
 
+    def test_a_take_over_erases_the_files_that_were_deleted_before_the_backup(self):
+        self.begin("erase", "--files-at=s3://chat/erase")
+        old, new, bot = self.chat, self.spare, self.bot
+        (deleted, _), (_, kept) = self.upload(bot, old, b"deleted"), self.upload(bot, old, b"kept")
+        bot.ask(old, "DELETE", f"rooms/lobby/messages/{deleted}")
+        old.back_up()
+        _, later = self.upload(bot, old, b"the only copy")
+        old.close()
+        new.set_up("init", "--restore", *self.source, *self.flags)
+        new.operate("settings", "set", "erase-within", "2s")
+        self.assertEqual(len(self.store.names("erase/files/")), 3)
+        new.operate("backups", "take-over", self.store.ask("GET", "erase/owner").decode().strip())
+        until("the deleted file is gone", lambda: {int(name.split("-")[0]) for name in self.store.names("erase/files/")} == {kept, later})
+
     def test_a_refusal_is_reported_until_it_ends(self):
         self.begin("deny")
         self.chat.back_up()

@@ -2,8 +2,8 @@
 //!
 //! It copies to the bucket what only this disk has. That moves the files of a running cluster, and replaces objects that were lost.
 //!
-//! Promise: an object is deleted only if this cluster owns the bucket, this server has known it as a file of its own state, and a committed
-//! entry has dropped it.
+//! Promise: an object is deleted only if this cluster owns the bucket, the file was uploaded in this cluster's log, and a committed
+//! entry has dropped it. After a restore, the original's later uploads stay: they may be the only copies.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -82,6 +82,12 @@ impl FileService<'_> {
         let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL);
         self.folder.set_new_to_bucket(!cache.is_own())?;
         wanted.difference(&marked).try_for_each(|id| marks.touch(*id))?;
+        // A restored data folder has no marks for the files that were deleted before its backup.
+        let restored =
+            self.look(|_, core| core.cluster.original.as_ref().map(|original| original.last));
+        if let Some(last) = restored.filter(|_| cache.is_own()) {
+            cache.stored_up_to(last).difference(&marked).try_for_each(|id| marks.touch(*id))?;
+        }
         self.move_files(cache, &wanted, rounds)?;
         cache.evict(EVICTED_MAX)?;
         let mut due = Vec::new();

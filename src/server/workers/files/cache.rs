@@ -83,6 +83,11 @@ impl Cache {
         self.state.lock().stored.contains(&id)
     }
 
+    /// The files in the bucket whose number is at most `last`.
+    pub(super) fn stored_up_to(&self, last: Index) -> BTreeSet<FileId> {
+        self.state.lock().stored.iter().copied().take_while(|(number, _)| *number <= last).collect()
+    }
+
     pub(super) fn fault(&self) -> Option<String> {
         let state = self.state.lock();
         state.outage.clone().or_else(|| state.refusal.clone())
