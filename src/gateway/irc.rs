@@ -32,6 +32,7 @@ mod capabilities;
 mod client;
 #[cfg(any(test, fuzzing))]
 mod fake;
+mod further_lines;
 mod history;
 mod info;
 mod line;

@@ -192,6 +192,43 @@ fn irc_clients_and_others_share_rooms_in_the_design_ring() {
 }
 
 #[test]
+fn a_deletion_removes_each_line_of_a_long_text_and_of_its_edit() {
+    let cluster = Cluster::start(1, &["--design", "raft"]);
+    let mut bob = IrcClient::join(
+        cluster.address(0),
+        "bob",
+        "message-tags draft/message-redaction echo-message",
+    );
+    bob.ask("JOIN #new");
+    let mut json = RawClient::join(cluster.address(0), "alice");
+    json.join_room("new", 0);
+    json.chat_acked("new", "a1", "one\ntwo\nthree");
+    let next_name = |bob: &mut IrcClient| {
+        bob.wait_for("msgid=")
+            .split_once("msgid=")
+            .unwrap()
+            .1
+            .split([' ', ';'])
+            .next()
+            .unwrap()
+            .to_string()
+    };
+    let long = [(); 3].map(|()| next_name(&mut bob));
+    bob.send(&format!("@+draft/reply={} PRIVMSG #new :a reply", long[2]));
+    let reply = next_name(&mut bob);
+    let history = bob.ask(&format!("CHATHISTORY AFTER #new msgid={} 5", long[1])).concat();
+    assert!(history.contains(&format!("+draft/reply={} ", long[0])), "{history}");
+    bob.send("EDIT #new * a better reply");
+    let edited = [reply, next_name(&mut bob)];
+    for names in [&long[..], &edited] {
+        bob.send(&format!("REDACT #new {}", names[1]));
+        for name in names {
+            assert!(bob.wait_for(" REDACT ").ends_with(&format!(" #new {name}")), "{names:?}");
+        }
+    }
+}
+
+#[test]
 fn a_number_that_no_server_could_read_does_not_reach_the_log() {
     let mut cluster = Cluster::start(1, &["--design", "raft"]);
     let mut alice = IrcClient::join(cluster.address(0), "alice", "");

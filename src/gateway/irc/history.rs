@@ -8,6 +8,7 @@ use std::borrow::Cow;
 
 use super::Line;
 use super::client::Updates;
+use super::further_lines::index_of;
 use super::registration::word;
 use super::reply::{Reply, parse_time, time_text};
 use super::session::{Halt, Session, content_of};
@@ -38,7 +39,7 @@ impl Place {
     fn parse(text: &str) -> Option<Self> {
         match text.split_once('=') {
             None if text == "*" => Some(Self::Open),
-            Some(("msgid", index)) => index.parse().ok().map(Self::Message),
+            Some(("msgid", name)) => index_of(name).map(Self::Message),
             Some(("timestamp", time)) => parse_time(time).map(Self::Time),
             _ => None,
         }
@@ -332,7 +333,7 @@ impl Session<'_> {
     pub(super) fn redact(&mut self, line: &Line) -> Result<(), Halt> {
         let (target, name) = (word(line.param(0)), word(line.param(1)));
         let about = format!("{target} {name}");
-        let index = name.parse::<u64>().unwrap_or_default();
+        let index = index_of(name).unwrap_or_default();
         let asked = HistoryRequest {
             after: Some(index.saturating_sub(1)),
             before: index.checked_add(1),

@@ -3,6 +3,7 @@
 use std::mem;
 
 use super::Line;
+use super::further_lines::index_of;
 use super::registration::word;
 use super::session::{Halt, Session};
 use crate::domain::ids::{Name, conversation};
@@ -104,7 +105,13 @@ fn chat_text(line: &Line, text: &str) -> String {
     // Who is typing is no message.
     let is_told =
         |tag: &&str| tag.starts_with('+') && !tag.starts_with("+typing") && !tag.contains('\u{1}');
-    let tags = line.tags.split(';').filter(is_told).collect::<Vec<_>>().join(";");
+    let tags = line
+        .tags
+        .split(';')
+        .filter(is_told)
+        .map(naming_whole_message)
+        .collect::<Vec<_>>()
+        .join(";");
     let kind = match line.command.as_str() {
         "TAGMSG" => return ChatText { tags: &tags, ..ChatText::default() }.to_string(),
         _ if text.is_empty() => return String::new(),
@@ -118,4 +125,14 @@ fn chat_text(line: &Line, text: &str) -> String {
         _ => TextKind::Words,
     };
     ChatText { tags: &tags, kind, text }.to_string()
+}
+
+/// A reply to a further line of a message is a reply to that message.
+fn naming_whole_message(tag: &str) -> &str {
+    match tag.split_once('=') {
+        Some(("+draft/reply" | "+reply", name)) if index_of(name).is_some() => {
+            tag.split('-').next().unwrap_or(tag)
+        }
+        _ => tag,
+    }
 }

@@ -3,6 +3,7 @@
 //! That line depends on the reader's rights, so the session must ask the server. Its thread waits for a line of the client. So a new
 //! message is followed by a PING that names the message, and the client's PONG causes the question.
 
+use super::further_lines::QUOTATION;
 use super::reply::Reply;
 use super::session::{Halt, Session};
 use crate::domain::content::quotation::{Quotation, QuotationRequest, is_quoting};
@@ -33,6 +34,8 @@ impl Session<'_> {
         let (tags, text) = (&format!("+draft/reply={index}"), &format!("[quotes] {summary}"));
         let content = ChatText { tags, kind: TextKind::Notice, text }.to_string();
         let notice = Message { content: content.as_str().into(), ..chat.clone() };
-        Ok(self.names.chat(&notice, self.capabilities, false))
+        let mut lines = self.names.chat(&notice, self.capabilities, false);
+        self.names.further.name((index, QUOTATION), &mut lines, self.capabilities);
+        Ok(lines)
     }
 }

@@ -5,6 +5,7 @@ mod revisions;
 use std::sync::Arc;
 
 use super::capabilities::Capabilities;
+use super::further_lines::{FurtherLines, TEXT};
 use super::line::{Line, REST_BYTES_MAX};
 use super::modes::change_text;
 use super::quotations::ping_after;
@@ -27,6 +28,7 @@ pub(super) struct Names {
     pub(super) network: String,
     /// How lines name earlier messages. All clients of the server share them.
     pub(super) quotes: Arc<Quotes>,
+    pub(super) further: Arc<FurtherLines>,
     /// The address of the chat page, for links to messages with files.
     pub(super) page: String,
 }
@@ -38,6 +40,7 @@ impl Names {
             server: String::new(),
             network: network.into(),
             quotes: Arc::default(),
+            further: Arc::default(),
             page: String::new(),
         };
         names.server = names.server_of(server);
@@ -73,6 +76,15 @@ impl Names {
                 lines
             }
             Kind::Update => self.update(msg, capabilities).unwrap_or_default(),
+            Kind::Delete if capabilities.has("draft/message-redaction") => {
+                let Some(index) = msg.seq else { return Vec::new() };
+                let start = format!(":{} REDACT {}", self.source(&msg.sender_id), channel(msg));
+                let names =
+                    [index.to_string()].into_iter().chain(self.further.names(index, capabilities));
+                names
+                    .map(|name| tagged(format!("{start} {name}"), msg, capabilities, false))
+                    .collect()
+            }
             Kind::Typing if capabilities.has("message-tags") => {
                 let line = format!(":{} TAGMSG {}", self.source(&msg.sender_id), channel(msg));
                 vec![Reply::new(line).tagged("+typing", "active")]
@@ -94,6 +106,9 @@ impl Names {
     pub(super) fn stored_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
         let mut lines = self.chat(msg, capabilities, true);
         lines.extend(self.link(msg, capabilities));
+        if let (Some(index), [_, further @ ..]) = (msg.seq, &mut lines[..]) {
+            self.further.name((index, TEXT), further, capabilities);
+        }
         lines
     }
 
@@ -127,9 +142,6 @@ impl Names {
                 let Kick { user, reason } = msg.content.parse().ok()?;
                 let reason = if reason.is_empty() { &msg.sender_id } else { &reason };
                 format!(":{source} KICK {room} {user} :{reason}")
-            }
-            Kind::Delete if capabilities.has("draft/message-redaction") => {
-                format!(":{source} REDACT {room} {}", msg.seq?)
             }
             _ => return None,
         })

@@ -2,6 +2,7 @@
 
 use super::Line;
 use super::client::Updates;
+use super::further_lines::index_of;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
 use crate::domain::content::{Edit, HistoryPage, HistoryRequest, React};
@@ -44,7 +45,7 @@ impl Session<'_> {
         let (target, name) = (word(line.param(0)), word(line.param(1)));
         let about = format!("{target} {name}");
         let room_id = self.room_or_fail("EDIT", target)?;
-        let index = if name == "*" { self.last_own(&room_id)? } else { name.parse().ok() };
+        let index = if name == "*" { self.last_own(&room_id)? } else { index_of(name) };
         let Some(index) = index else {
             return Err(self.fail("EDIT", "UNKNOWN_MSGID", &about, "There is no such message"));
         };
@@ -79,5 +80,5 @@ impl Session<'_> {
 fn reaction_of(line: &Line) -> Option<React> {
     let tag = |name| line.tag(&format!("+draft/{name}")).or_else(|| line.tag(&format!("+{name}")));
     let emoji = as_reaction(tag("react").or_else(|| tag("unreact"))?)?;
-    Some(React { index: tag("reply")?.parse().ok()?, emoji, remove: tag("react").is_none() })
+    Some(React { index: index_of(tag("reply")?)?, emoji, remove: tag("react").is_none() })
 }

@@ -45,7 +45,11 @@ impl Names {
                 chat = self.reaction(by(user), index, (&emoji, false), has_tags);
             }
         }
-        Some(self.chat(&chat, capabilities, false))
+        let mut lines = self.chat(&chat, capabilities, false);
+        if let Some(edited_ms) = chat.timestamp {
+            self.further.name((index, edited_ms), &mut lines, capabilities);
+        }
+        Some(lines)
     }
 
     /// `chat` with a content that adds `emoji` to the message at `index`, or removes it.
