@@ -11,6 +11,7 @@ import time
 from tests.harness.browser import PASSWORD
 from tests.harness.doors import App, ask, join
 from tests.harness.exports import slack
+from tests.harness.offices import history
 from tests.harness.servers import DEADLINE, Client, free_port, until
 from tests.mail.post import SECRET, URL, MailCase, Post, link_in, secret_in
 from tests.push.service import write_certificate
@@ -60,6 +61,20 @@ class Mail(MailCase):
         self.assertEqual([it for it in (SECRET, "bob@example.org") if it in told], [])
         stored = b"".join(it.read_bytes() for it in self.chat.folder.rglob("*") if it.is_file())
         self.assertFalse(any(secret_in(it)[3:].encode() in stored for it in self.post.mails if "rt-" in it.text))
+
+    def test_a_mention_that_an_edit_adds_is_mailed_once(self):
+        self.start()
+        self.confirm("bob")
+        with Client(self.chat.servers[0], "alice", PASSWORD) as alice:
+            alice.say("lunch?")
+            alice.say("@bob hello")
+            self.assertEqual(quotes(self.post.wait("bob", "unread")), ["@bob hello"])
+            index = history(alice)[0]["seq"]
+            alice.ask("EDIT", room_id="lobby", content={"index": index, "text": "@bob lunch?"})
+            self.assertEqual(quotes(self.post.wait("bob", "unread", 2)), ["@bob lunch?"])
+            alice.ask("EDIT", room_id="lobby", content={"index": index, "text": "@bob dinner?"})
+            alice.say("@bob bye")
+            self.assertEqual(quotes(self.post.wait("bob", "unread", 3)), ["@bob bye"])
 
     def test_a_4xx_is_repeated_and_a_5xx_is_reported(self):
         self.start()

@@ -173,6 +173,9 @@ pub struct InboxItem {
     pub by: String,
     /// Its time, in milliseconds since 1970.
     pub ms: u64,
+    /// The time of the edit that has added the mention. Only in the state, under the rules of 0.7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) added_ms: Option<u64>,
     /// If it is a reply: the index of the root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<Index>,

@@ -159,6 +159,14 @@ impl MailEntry {
     }
 }
 
+impl People {
+    /// Whether `text` may mention an account that gets its unread mentions by mail.
+    pub(super) fn may_mail_mention_in(&self, text: &str) -> bool {
+        let mut mailboxes = self.accounts().values().flat_map(|account| &account.mail);
+        text.contains(['@', '＠']) && mailboxes.any(|mailbox| mailbox.collects())
+    }
+}
+
 impl Mailbox {
     pub(crate) fn is_confirmed(&self) -> bool {
         self.own.as_ref().is_some_and(|it| it.confirmed)

@@ -47,7 +47,8 @@ impl Overview<'_> {
             C::Edit(edit) => {
                 is_keyed
                     || is_0_4 && state.marks.changes_mentions(&state.people, edit)
-                    || is_0_7 && edit.panel.is_some()
+                    || is_0_7
+                        && (edit.panel.is_some() || state.people.may_mail_mention_in(&edit.text))
             }
             C::Import(item) => import_uses(version, item),
             C::Register(login, factor) => {

@@ -32,8 +32,11 @@ impl Overview<'_> {
         let is_private =
             |it: &str| partners(it).is_some() || state.rooms.group_members(it).is_some();
         let mut found = BTreeSet::new();
-        for item in
-            state.marks.inbox(user).iter().filter(|it| !it.is_read && times.contains(&it.ms))
+        for item in state
+            .marks
+            .inbox(user)
+            .iter()
+            .filter(|item| !item.is_read && times.contains(&item.added_ms.unwrap_or(item.ms)))
         {
             let followed = state.marks.followed(user, &item.room_id);
             let is_personal = item.reason == Reason::Mention

@@ -17,7 +17,7 @@ use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7};
 use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
@@ -60,7 +60,9 @@ impl Marks {
     pub(crate) fn put_into_inbox(&mut self, user: &str, item: &InboxItem) {
         let inbox = &mut self.change(user).inbox;
         match inbox.binary_search_by_key(&item.index, |known| known.index) {
-            Ok(at) if item.reason == Reason::Mention => inbox[at].reason = Reason::Mention,
+            Ok(at) if item.reason == Reason::Mention && inbox[at].reason != Reason::Mention => {
+                (inbox[at].reason, inbox[at].added_ms) = (Reason::Mention, item.added_ms);
+            }
             Ok(_) => {}
             Err(at) => inbox.insert(at, item.clone()),
         }
@@ -173,12 +175,13 @@ impl MarkEditor<'_> {
                 );
             }
         }
+        let added_ms = self.now.has_rules(V0_7).then_some(self.now.ms);
         for user in users {
             let is_read =
                 thread.is_none() && self.marks.read_until(&user, &edited.room_id) >= Some(ms);
             self.add_to_inbox(
                 &user,
-                &InboxItem { index, ms, is_read, ..self.item_of(edited, thread) },
+                &InboxItem { index, ms, added_ms, is_read, ..self.item_of(edited, thread) },
             );
         }
     }
@@ -191,6 +194,7 @@ impl MarkEditor<'_> {
             reason: Reason::Mention,
             by: entry.sender_id.clone(),
             ms: self.now.ms,
+            added_ms: None,
             thread,
             is_read: false,
             message: None,

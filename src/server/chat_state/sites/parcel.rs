@@ -88,6 +88,8 @@ impl Mark {
             Self::Inbox(it) => Self::Inbox(InboxItem {
                 index: exact(it.index)?,
                 thread: optional(it.thread)?,
+                // A server of version 0.6 at the next site would drop it.
+                added_ms: None,
                 ..it
             }),
         })
