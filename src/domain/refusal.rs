@@ -138,7 +138,7 @@ pub(crate) struct ErrorReply {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<Cause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    site_url: Option<Box<str>>,
+    pub(crate) site_url: Option<Box<str>>,
 }
 
 impl ErrorReply {

@@ -42,6 +42,11 @@ impl ApiError {
         self.0.cause()
     }
 
+    /// The page of the site that is the account's home, if that is another site.
+    pub(super) fn site_url(&self) -> Option<&str> {
+        self.0.site_url.as_deref()
+    }
+
     /// For an error that can pass: the seconds after which to repeat the request.
     pub(super) fn retry_after(&self) -> Option<String> {
         self.0.retryable.then(|| self.0.retry_after_s.unwrap_or(1).to_string())

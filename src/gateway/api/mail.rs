@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::bot::new_id;
 use super::{Answer, ApiError, Call, Response};
-use crate::domain::content::mail::MailRequest;
+use crate::domain::content::mail::{MailRequest, STOP_PATH};
 use crate::domain::content::settings::Text;
 use crate::domain::ids::Name;
 use crate::domain::{Kind, Message, Token};
@@ -19,12 +19,17 @@ pub(super) fn stop(call: &mut Call, rest: &str) -> Result<Answer, ApiError> {
         let page = format!("../../../#mail=stop:{name}:{secret}");
         return Ok(Response::text(303, page.clone()).with_header("Location", &page).into());
     }
+    let path = format!("{STOP_PATH}{name}/{secret}");
     let (client, request) = (&mut *call.client, MailRequest::Stop { name, secret: Text(secret) });
     client.conn.translate_into_lines(Arc::clone(&client.inbox) as _);
     client.reopen();
     let answer =
         client.exchange(&Message::of(Kind::Mail, "").with_id(new_id()).with_content(&request));
     client.log_out();
+    if let Some(home) = answer.as_ref().err().and_then(ApiError::site_url) {
+        let link = format!("{}{path}", home.trim_end_matches('/'));
+        return Ok(Response::text(307, link.clone()).with_header("Location", &link).into());
+    }
     answer
         .map(|_| Response::text(200, "You get no more mails about unread messages.".into()).into())
 }

@@ -186,6 +186,7 @@ impl Response {
             206 => "Partial Content",
             303 => "See Other",
             304 => "Not Modified",
+            307 => "Temporary Redirect",
             400 => "Bad Request",
             401 => "Unauthorized",
             403 => "Forbidden",

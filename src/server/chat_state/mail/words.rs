@@ -115,6 +115,11 @@ impl Overview<'_> {
         }
         let text = if told.text.is_empty() { "(a file)" } else { &told.text };
         text.lines().for_each(|it| _ = writeln!(quote, "> {}", one_line(it)));
-        Ok(format!("{quote}{url}#{}/{}\n\n", told.room_id, told.index))
+        _ = write!(quote, "{url}#{}/{}", told.room_id, told.index);
+        // The account may move to a site with other indexes.
+        if !self.0.sites.is_empty() {
+            _ = write!(quote, "/s{}", self.0.stamps().stamp_at(&told.room_id, told.index)?);
+        }
+        Ok(quote + "\n\n")
     }
 }

@@ -23,7 +23,7 @@ use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account}
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::queries::history::UNPACK_WORK;
-use crate::server::replicated_log::{LogEngine, Step};
+use crate::server::replicated_log::{LogEngine, Step, sites};
 
 /// The most requests for a forgotten password that a server takes within a period: from all, and from one IP address.
 const FORGOT_MAX: usize = 200;
@@ -143,6 +143,7 @@ fn entry_of_link(
         return Ok(None);
     };
     engine.must_be_current(&request.conn.to_string(), request.msg)?;
+    sites::must_be_at_home(engine, Request { user: &name, ..request })?;
     let mailbox = engine.storage.account(&name).and_then(|it| it.mail.as_ref());
     let change = match mailbox.zip(Token::parse(&secret.0).map(|it| it.id())) {
         Some((it, id)) if stops && it.stop_token().is_some_and(|it| it.id() == id) => {
