@@ -1,5 +1,8 @@
 """The page's parts for mail."""
 
+from unittest import mock
+
+from tests.harness.bots import save_authority
 from tests.harness.browser import ENTER, PASSWORD
 from tests.mail.post import MailCase, link_in
 
@@ -25,6 +28,25 @@ def choose(page, link, password):
 
 
 class Page(MailCase):
+    def test_links_follow_an_account_to_its_new_site(self):
+        # The certificate authority of a site vouches only for its own hosts.
+        with mock.patch("tests.harness.offices.HOSTS", iter(["127.0.0.98"] * 2)):
+            self.chat, lyon = self.offices([1, 1])
+        self.turn_on(self.chat.url())
+        self.chat.add_user("bob", PASSWORD)
+        self.does("bob", "MAIL", kind="set", email="bob@example.org")
+        self.chat.operate("user", "add", "cleo", "--mail", "cleo@example.org")
+        confirmation, invitation = link_in(self.post.wait("bob", "Confirm")), link_in(self.post.wait("cleo", "invited"))
+        for name in ("bob", "cleo"):
+            self.chat.operate("user", "move", name, "--to", "lyon")
+        page = self.browser(confirmation, authority=save_authority(self.chat))
+        page.click("[name=confirm] button")
+        page.until("it is at the new site", lambda: page.js("return location.href").startswith(lyon.url()))
+        submit(page, "confirm", "is confirmed")
+        visit(page, invitation)
+        page.wait_for("#welcome-error a", lyon.url())
+        choose(page, page.js("return document.querySelector('#welcome-error a').href"), PASSWORD)
+
     def test_from_the_invitation_to_a_forgotten_password(self):
         self.chat = self.cluster(["127.0.0.1"], "--guests", "no")
         self.chat.add_user("alice", PASSWORD, "--role", "admin")

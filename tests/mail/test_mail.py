@@ -297,3 +297,14 @@ class Mail(MailCase):
         mail = self.post.wait("bob", "unread", 2)
         self.assertEqual(sorted(quotes(mail)), ["@bob too", "owed"])
         self.assertIn("https://lyon.example.org/#alice+bob/", mail.text)
+        earlier = self.post.wait("bob", "unread")
+        stamp = int(re.search(r"#alice\+bob/\d+/s(\d+)", earlier.text)[1])
+        with Client(lyon.servers[0], "bob", PASSWORD) as bob:
+            link = bob.ask("HOME", room_id="alice+bob", content={"link": {"stamp": stamp}})["content"]["link"]
+            self.assertEqual(link["index"], history(bob, "alice+bob")[0]["seq"])
+        path = f"/mail/stop/bob/{secret_in(earlier)}"
+        for site, status in ((oslo, 307), (lyon, 200)):
+            with contextlib.closing(http.client.HTTPConnection(site.servers[0].address, timeout=DEADLINE)) as connection:
+                connection.request("POST", path)
+                answer = connection.getresponse()
+                self.assertEqual((answer.status, answer.getheader("Location", path).endswith(path)), (status, True))

@@ -57,7 +57,8 @@ export class Entrance {
     const question = { type: "LOGIN", content: { kind: "invited", name: invited.name, token: invited.code } };
     if (invited.name) askAnyServer(question).then((answer) => this.#welcome.offerName(invited.code, answer.display_name));
     // Without a new password, the servers only tell whether the invitation is valid.
-    const { code } = await logIn(invited.name || `new-${Date.now()}`, invited.code);
+    const { code, reason, siteUrl } = await logIn(invited.name || `new-${Date.now()}`, invited.code);
+    if (siteUrl) return this.#welcome.show({ name: invited.name, code, reason, siteUrl });
     if (code !== "WRONG_PASSWORD" || this.#user) return undefined;
     resetAddress();
     if (tokenOf(invited.name)) return this.#enter(invited.name, { isShown: true });

@@ -1,6 +1,7 @@
 // E-mail: the own address, a forgotten password, invitations, the links in mails, and the tests of a mail and a push.
 
 import { notificationAdvice } from "../shell/attention.js";
+import { causeOf } from "../session/cause.js";
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -154,8 +155,15 @@ function followLink() {
     kind === "stop"
       ? ["Turn off", `Turn off the mails about unread messages for @${name}?`, "You get no more mails about unread messages. You can turn them on again in your account."]
       : ["Confirm", `Is @${name} your account?`, "Your address is confirmed."];
+  /** The account may have moved since the mail. @param {any} refusal */
+  const passOn = (refusal) => {
+    const { siteUrl } = causeOf(refusal);
+    if (!siteUrl) throw refusal;
+    location.assign(`${siteUrl}#mail=${kind}:${name}:${secret}`);
+    return "Your account has moved. Please repeat this at its new site.";
+  };
   // Both need a click, because the scanner of a mailbox may open the page.
-  const work = () => askAsStranger({ kind, name, secret }).then(() => outcome);
+  const work = () => askAsStranger({ kind, name, secret }).then(() => outcome, passOn);
   new Sheet("E-mail").show("E-mail", () => [form({ name: kind, verb, className: "primary" }, [hint(question)], work)]);
 }
 

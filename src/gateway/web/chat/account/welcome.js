@@ -109,7 +109,7 @@ export class Welcome {
   #refuse(reason, url) {
     const words = url ? `${reason.replace(url, "").trimEnd()} ` : reason;
     $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
-    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }));
+    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (this.#invitation || linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }));
   }
 
   // Shows the fields for `what`: "name", "password" or "new". Password managers ignore the disabled ones.
