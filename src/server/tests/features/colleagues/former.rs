@@ -154,3 +154,24 @@ fn an_erasure_keeps_the_reactions_of_other_owners_of_the_name() {
     }
     team.check_states();
 }
+
+#[test]
+fn the_erasure_of_a_name_without_a_known_account_removes_all_its_reactions() {
+    let mut team = Team::new();
+    let index = team.say(&team.users[0].clone(), "lobby", "who agrees?");
+    let guest = team.cluster.connect("n1");
+    team.log_in(&guest, "dave", json!({"secret": Secret::named("guest")}));
+    team.done(&guest, "JOIN_ROOM", "lobby", json!({}));
+    team.done(&guest, "REACT", "lobby", json!({"index": index, "emoji": "🎉"}));
+    team.say(&guest, "lobby", "hello");
+    team.erase("dave");
+    let messages = &team.state().messages;
+    assert!(
+        messages
+            .cache()
+            .patiently(|| messages.details("lobby", index))
+            .unwrap()
+            .reactions
+            .is_empty()
+    );
+}
