@@ -40,7 +40,7 @@ use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
-use crate::client::{ChatClient, ClientEvent, Question};
+use crate::client::{ChatClient, ClientEvent, Delivery, Question};
 pub use crate::compat::options::run_interactive as run;
 use crate::domain::content::{AccessChange, AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
@@ -331,10 +331,13 @@ impl TerminalClient {
     }
 
     /// The lines to print for the answer to a search. Notes where `/more` goes on.
-    fn lines_of_found(&self, found: &Found, reader: &str) -> String {
+    fn lines_of_found(&self, found: &Found, window: &mut Window) -> String {
         let next = found.page.as_ref().ok().and_then(|page| page.next);
         *self.more.lock() = next.map(|_| SearchRequest { before: next, ..found.asked.clone() });
-        results(found, reader, self.style)
+        let reader = window.username.clone();
+        results(found, &reader, self.style, |chat| {
+            window.ask_for_quotation(&Delivery::of(chat, &reader, true), None)
+        })
     }
 
     /// `/delete`: deletes the last message of this user in `room`, the Nth last, or one by its number or id.
@@ -393,6 +396,8 @@ impl TerminalClient {
                 }
                 recv(ticker) -> _ => {
                     self.window.lock().tick();
+                    let overdue = self.window.lock().overdue();
+                    overdue.into_iter().for_each(&mut screen);
                     let waiting = self.client.unacknowledged();
                     let slow = waiting.iter().filter(|chat| chat.written.elapsed() > SLOW).count();
                     if slow > told {
@@ -415,9 +420,9 @@ impl TerminalClient {
     /// The lines to print for `event`; empty if there are none.
     fn lines_of(&self, event: &ClientEvent) -> String {
         let mut window = self.window.lock();
-        match event {
+        let text = match event {
             ClientEvent::Status(status) => status_table(status),
-            ClientEvent::Found(found) => self.lines_of_found(found, &window.username),
+            ClientEvent::Found(found) => self.lines_of_found(found, &mut window),
             ClientEvent::Rooms(rooms) if !rooms.is_empty() => {
                 window.lines_of(event) + &rooms_table(rooms)
             }
@@ -437,11 +442,14 @@ impl TerminalClient {
                 window.lines_of(event) + "* press enter to leave\n"
             }
             _ => window.lines_of(event),
-        }
+        };
+        window.printable(&text)
     }
 
     /// Waits briefly for acknowledgements, and lists the missing ones.
     fn leave(&self, threads: &Threads) -> Outcome {
+        let paused = self.window.lock().end_pause();
+        show!("{paused}");
         self.window.lock().send_markers();
         self.run_errands();
         let mut complete = self.client.wait_acknowledged(LEAVE_LIMIT);

@@ -15,8 +15,13 @@ const LENGTH: usize = 200;
 /// Stands at both ends of a mark while the codes of IRC are removed. Unicode reserves it for such uses.
 const EDGE: char = '\u{fdd0}';
 
-/// The lines that show `found` to the user `reader`.
-pub(super) fn results(found: &Found, reader: &str, style: Style) -> String {
+/// The lines that show `found` to the user `reader`. `below` gives the lines that follow a message.
+pub(super) fn results(
+    found: &Found,
+    reader: &str,
+    style: Style,
+    mut below: impl FnMut(&Message) -> String,
+) -> String {
     let notice = |text: &str| style.paint("2", &format!("* {}", plain(text))) + "\n";
     let page = match &found.page {
         Ok(page) => page,
@@ -34,6 +39,7 @@ pub(super) fn results(found: &Found, reader: &str, style: Style) -> String {
     });
     for (at, chat) in messages.iter().enumerate() {
         text += &line(chat, marks.get(at).map_or(&[], Vec::as_slice), reader, style);
+        text += &below(chat);
     }
     if *incomplete {
         text += &notice("not all messages have been searched yet");

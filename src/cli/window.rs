@@ -6,6 +6,7 @@ mod account;
 mod listing;
 mod messages;
 mod people;
+mod quotations;
 mod requests;
 mod rooms;
 mod shown;
@@ -23,6 +24,7 @@ use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
 use people::Directory;
+use quotations::Paused;
 use requests::Awaited;
 pub(super) use requests::{NOTICES, refusal};
 pub(super) use shown::Numbered;
@@ -73,6 +75,7 @@ pub(super) struct Window {
     /// The lines about edits and reactions that wait until their room is opened.
     changes: BTreeMap<String, VecDeque<String>>,
     shown: Shown,
+    paused: Paused,
     account: Account,
     pub(super) awaited: Awaited,
     errands: Vec<Errand>,
@@ -95,6 +98,7 @@ impl Window {
             pace: None,
             changes: BTreeMap::new(),
             shown: Shown::default(),
+            paused: Paused::default(),
             account: Account::default(),
             awaited: Awaited::default(),
             errands: Vec::new(),
@@ -155,7 +159,7 @@ impl Window {
         text.extend(unread.iter().map(|delivery| self.read(delivery)));
         text.extend(self.changes.remove(room).into_iter().flatten());
         self.account.opened(room);
-        (is_new, text)
+        (is_new, self.printable(&text))
     }
 
     pub(super) fn forget(&mut self, room: &str) {
@@ -167,7 +171,7 @@ impl Window {
         self.changes.remove(room);
     }
 
-    /// The lines to print for `event`. Empty if there is nothing to print now.
+    /// The lines for `event`, which must pass [`printable`](Self::printable). Empty if there is nothing to print now.
     pub(super) fn lines_of(&mut self, event: &ClientEvent) -> String {
         match event {
             ClientEvent::Delivered(delivery) => return self.deliver(delivery),
@@ -330,8 +334,8 @@ impl Window {
         let name = self.people.called(&delivery.sender);
         let line = message_line(delivery, number, &name, self.is_mentioned(delivery), self.style);
         let below = number.map(|number| self.lines_below(delivery, number)).unwrap_or_default();
-        self.ask_for_quotation(delivery);
-        format!("{text}{start}{line}\n{below}")
+        let quotation = self.ask_for_quotation(delivery, number);
+        format!("{text}{start}{line}\n{below}{quotation}")
     }
 
     fn meet(&mut self, name: &str) {

@@ -115,14 +115,26 @@ class Quotations(unittest.TestCase):
             self.await_in_terminal(name, f"#1 quotes {summary}")
             self.assertEqual(self.quoted_in_irc(name), [summary, summary])
 
+    def test_the_terminal_shows_a_quotation_below_its_message(self):
+        self.team()
+        post(self.ann, "lobby", "Approved, as I said")
+        until("it is indexed", lambda: len(self.ann.ask("SEARCH", content={"query": "approved"})["content"].get("messages", [])) == 2)
+        keys = self.await_in_terminal("ann", f"Approved\r\n      #1 quotes ann: {WORDS}")
+        os.write(keys, b"/search approved\n")
+        self.await_text(keys, f"#lobby ann: Approved\r\n      quotes ann: {WORDS}")
+
     def await_in_terminal(self, name, expected):
         keys, screen = pty.openpty()
         command = [PROGRAM, "client", "--connect", self.server.address, "--name", name, "--room", "lobby"]
-        env = ENV | {"ROUNDTABLE_PASSWORD": PASSWORD, "TERM": "dumb", "HOME": str(self.folder)}
+        env = ENV | {"ROUNDTABLE_PASSWORD": PASSWORD, "TERM": "dumb", "NO_COLOR": "1", "HOME": str(self.folder)}
         client = self.enterContext(subprocess.Popen(command, stdin=screen, stdout=screen, stderr=screen, env=env))
         self.addCleanup(client.kill)
         self.addCleanup(os.close, keys)
         os.close(screen)
+        self.await_text(keys, expected)
+        return keys
+
+    def await_text(self, keys, expected):
         shown = b""
         while expected.encode() not in shown:
             self.assertTrue(select.select([keys], [], [], DEADLINE)[0], shown)

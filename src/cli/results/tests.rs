@@ -19,7 +19,7 @@ fn marked(text: &str, marks: &[(usize, usize)]) -> String {
 
 fn shown(page: Result<SearchPage, ErrorContent>) -> String {
     let asked = SearchRequest { query: "tea".into(), ..SearchRequest::default() };
-    results(&Found { asked, page }, "alice", Style::Plain)
+    results(&Found { asked, page }, "alice", Style::Plain, |_| String::new())
 }
 
 #[test]

@@ -4,7 +4,6 @@ use super::shown::Numbered;
 use super::{UNREAD_MAX, Window};
 use crate::cli::render::{formatted, plain, told};
 use crate::client::Delivery;
-use crate::domain::content::quotation::{Quotation, QuotationRequest, is_quoting};
 use crate::domain::content::{Cause, HistoryPage, InboxRequest, SharedFile, ThreadRequest, Update};
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::input::quantity::size_text;
@@ -95,24 +94,6 @@ impl Window {
             .map(|line| self.style.paint("2", &format!("      {line}")) + "\n")
             .collect::<Vec<_>>()
             .concat()
-    }
-
-    /// Asks what `delivery` quotes. The answer is printed when it comes.
-    pub(super) fn ask_for_quotation(&mut self, delivery: &Delivery) {
-        if let Some(index) = delivery.index().filter(|_| is_quoting(&delivery.text)) {
-            self.ask(QuotationRequest::quoted_by(&delivery.room, index));
-        }
-    }
-
-    /// The line that says what the message at `index` quotes.
-    pub(super) fn on_quotation(
-        &self,
-        index: Option<Index>,
-        quotation: &Quotation,
-    ) -> Option<String> {
-        let number = self.shown.find(|message| Some(message.index) == index)?.number;
-        let line = format!("      #{number} quotes {}", plain(&quotation.summary()?));
-        Some(self.style.paint("2", &line) + "\n")
     }
 
     /// Notes that the user has read `delivery`.

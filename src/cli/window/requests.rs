@@ -4,6 +4,7 @@ use super::typing::Pace;
 use super::{Errand, Window};
 use crate::cli::render::formatted;
 use crate::client::answer::{Answer, Notice};
+use crate::domain::content::quotation::Quotation;
 use crate::domain::content::reach::ReachRequest;
 use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
 use crate::domain::{Kind, Message};
@@ -123,7 +124,9 @@ impl Window {
             Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
             Answer::Marked(room, page) => self.on_marked(&room, &page?),
             Answer::Quotation(index, quotation) => {
-                self.on_quotation(index, &quotation?).unwrap_or_default()
+                let summary = quotation.as_ref().ok().and_then(Quotation::summary);
+                let late = index.and_then(|index| self.on_quotation(index, summary.as_deref()));
+                quotation.map(|_| late.unwrap_or_default())?
             }
             // The message itself is answered, also by a server that is too old for this question.
             Answer::Reach(reach) => {
