@@ -164,7 +164,10 @@ say "the key changes, and the next backup is restored"
 has_backup() { operate status --format json | grep '"backup":{"last_ms":[0-9]'; }
 documented cluster 'Change the key' | follow /root/roundtable-admin
 wait_until "a backup has the new key" has_backup
-{ documented backups Restore 1 && documented backups Restore 2; } | follow /root
+{
+    documented restore 'Go back to an earlier time' | sed "s/--until '[^']*'/--until $(date --iso-8601=seconds)/"
+    printf 'ssh root@%s roundtable join TOKEN\n' host1 host3
+} | follow /root
 operate backups take-over "$(on laptop grep -m 1 -oP 'take-over \K\w+' /root/init)"
 wait_until "all is well" operate explain --check
 on host3 roundtable export /var/lib/roundtable alice --key-file /etc/roundtable/cluster.key | grep -c 'after the failure'
