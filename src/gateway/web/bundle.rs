@@ -1,4 +1,4 @@
-//! Joins the modules of the chat page into one script. A browser spends some 4 ms on each file, even from its cache, and there are some 90.
+//! Joins the modules of the chat page into one script, because a browser spends some 4 ms on each file, even from its cache.
 //!
 //! Each module becomes a function that returns its exports, and runs when it is first imported. That is enough for the forms that
 //! the page keeps to: an import has one line and renames nothing, an export is a constant, function or class, and there is no cycle.
