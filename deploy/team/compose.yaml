@@ -15,6 +15,8 @@ services:
       ROUNDTABLE_ID: ${ROUNDTABLE_ID:-host1}
       ROUNDTABLE_BACKUP_TO: ${ROUNDTABLE_BACKUP_TO:-/backups}
       ROUNDTABLE_DIR: /data/chat
+      # Messages then advise lines of .env instead of flags.
+      ROUNDTABLE_COMPOSE: "yes"
       # For the health check, and for: docker compose exec chat roundtable ...
       ROUNDTABLE_CONNECT: 127.0.0.1:7001
       ROUNDTABLE_KEY_FILE: /data/chat/cluster.key

@@ -15,6 +15,7 @@ pub(crate) enum AboutCommand {
     Version,
     /// Print the script with which a shell completes commands and flags
     #[command(after_help = "Example, for ~/.bashrc:\n  source <(roundtable completions bash)")]
+    #[command(arg_required_else_help = true)]
     Completions {
         /// The shell
         #[arg(ignore_case = true)]

@@ -12,11 +12,11 @@ use rustls::pki_types::pem::PemObject as _;
 use super::Outcome;
 use super::connect::Servers;
 use super::output::{note, say};
-use crate::client::fetch_status;
 use crate::client::status_query::connected;
+use crate::client::{QueryError, fetch_status};
 use crate::error::StartError;
 use crate::network::TCPConnection;
-use crate::network::tls::shown_fingerprint;
+use crate::network::tls::{ClientTls, shown_fingerprint};
 use crate::visible::visible;
 
 /// The most bytes that are read of an answer.
@@ -29,9 +29,8 @@ pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
     let mut fingerprints = BTreeSet::new();
     for server in &status.servers {
         let address = visible(&server.address);
-        match connected(&server.address, servers.tls.as_ref(), |conn| Ok(download(conn)?)) {
-            Ok(Some(certificate)) => {
-                let fingerprint = shown_fingerprint(&certificate);
+        match fingerprint_at(&server.address, servers.tls.as_ref()) {
+            Ok(Some(fingerprint)) => {
                 say!("http://{address}/certificate  {fingerprint}");
                 fingerprints.insert(fingerprint);
             }
@@ -46,6 +45,15 @@ pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
             "the servers offer different authorities; give all the same --web-host and --authority-for".into(),
         )),
     }
+}
+
+/// The fingerprint of the authority that the server at `address` offers, if it offers one.
+pub(super) fn fingerprint_at(
+    address: &str,
+    tls: Option<&ClientTls>,
+) -> Result<Option<String>, QueryError> {
+    let offered = connected(address, tls, |conn| Ok(download(conn)?))?;
+    Ok(offered.map(|certificate| shown_fingerprint(&certificate)))
 }
 
 /// The authority that the server offers. `None` if it offers none.

@@ -114,19 +114,19 @@ impl Servers {
             if addresses.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         if addresses.is_empty() {
+            let problem = format!(
+                "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT",
+                args.cluster.as_str()
+            );
             #[cfg(all(feature = "replicated-log", feature = "tls"))]
-            match super::setup::with_installation(args) {
-                Ok(Some(completed)) => {
+            let problem = match super::setup::with_installation(args) {
+                Ok(completed) => {
                     *INSTALLED.lock() = Some((args.clone(), completed.clone()));
                     return Self::locate(&completed);
                 }
-                Ok(None) => {}
-                Err(error) => warn(&format!("this machine's installation is left out: {error}")),
-            }
-            return Err(StartError::Other(format!(
-                "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT",
-                args.cluster.as_str()
-            )));
+                Err(error) => format!("{problem}. On this machine, {error}"),
+            };
+            return Err(StartError::Other(problem));
         }
         Ok(Self { addresses, tls })
     }

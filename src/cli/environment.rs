@@ -4,15 +4,16 @@ use std::ffi::OsString;
 
 use clap::Command;
 
-use super::password;
+use super::{compose, password};
 use crate::config::key_file::KEY_VARIABLE;
 
 const PREFIX: &str = "ROUNDTABLE_";
 
 /// Variables that are no options: secrets, and those of the project's tests and deployment files.
-const OTHERS: [&str; 8] = [
+const OTHERS: [&str; 9] = [
     KEY_VARIABLE,
     password::VARIABLE,
+    compose::VARIABLE,
     "ROUNDTABLE_BIN",
     "ROUNDTABLE_BROWSER",
     "ROUNDTABLE_IMAGE",

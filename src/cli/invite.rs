@@ -1,11 +1,14 @@
 //! `roundtable invite`: prints a command that another person pastes into a terminal to join the chat.
 
-use super::Outcome;
+use std::time::Duration;
+
 use super::args::ConnectArgs;
 use super::connect::{Servers, operator_key};
-use super::join_token::{JoinToken, LASTS};
+use super::join_token::{JoinToken, LASTS, OTHER_LINES, why_unreachable};
 use super::output::{note, say};
+use super::{Outcome, compose};
 use crate::client::fetch_status;
+use crate::domain::Key;
 use crate::domain::content::Liveness;
 use crate::error::StartError;
 use crate::network::tls::{Authority, Fingerprint};
@@ -27,7 +30,7 @@ pub struct InviteArgs {
     server: bool,
     /// How long that command works [default: 1h]
     #[arg(long, value_name = "TIME", value_parser = crate::server::settings::parse_age)]
-    valid_for: Option<std::time::Duration>,
+    valid_for: Option<Duration>,
     #[command(flatten)]
     connect: ConnectArgs,
 }
@@ -40,17 +43,7 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
         return Err(StartError::Usage(problem.into()));
     };
     if invite.server {
-        let token =
-            JoinToken::issue(&Servers::find(args)?, &key, invite.valid_for.unwrap_or(LASTS))?;
-        note!(
-            "Run this on the new machine. Keep it secret: it gives the cluster's key to the first who uses it."
-        );
-        let status = Servers::find(args)?.ask(|address, tls| fetch_status(address, "", tls))?;
-        for id in status.servers.iter().filter(|it| it.state == Liveness::Dead).map(|it| &it.id) {
-            note!("{id} is down. If the new machine takes its place, add: --replace {id}");
-        }
-        say!("{}", token.command());
-        return Ok(Outcome::Done);
+        return invite_server(&Servers::find(args)?, &key, invite.valid_for.unwrap_or(LASTS));
     }
     if invite.password {
         say!("{}", key.shared_password());
@@ -74,6 +67,28 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     if status.design == Design::Ring.name() {
         note!("With --guests no, people also need what `roundtable invite --password` prints.");
     }
+    Ok(Outcome::Done)
+}
+
+fn invite_server(servers: &Servers, key: &Key, lasts: Duration) -> Result<Outcome, StartError> {
+    let token = JoinToken::issue(servers, key, lasts)?;
+    let status = servers.ask(|address, tls| fetch_status(address, "", tls))?;
+    let (task, replace) = if compose::is_used() {
+        if let Some(reason) = why_unreachable(&status) {
+            return Err(StartError::Other(reason));
+        }
+        (
+            format!("Write this line into .env on the new machine. {OTHER_LINES}\nKeep the token"),
+            "ROUNDTABLE_REPLACE=",
+        )
+    } else {
+        ("Run this on the new machine. Keep it".into(), "--replace ")
+    };
+    note!("{task} secret: it gives the cluster's key to the first who uses it.");
+    for dead in status.servers.iter().filter(|server| server.state == Liveness::Dead) {
+        note!("{0} is down. If the new machine takes its place, add: {replace}{0}", dead.id);
+    }
+    say!("{}", token.line());
     Ok(Outcome::Done)
 }
 

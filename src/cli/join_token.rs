@@ -5,12 +5,15 @@
 use std::str::FromStr;
 use std::time::Duration;
 
+use super::compose;
 use super::connect::Servers;
 use super::output::quoted;
 use crate::client::QueryError;
 use crate::client::fetch_status;
 use crate::client::status_query::ask;
+use crate::config::is_loopback;
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::ClusterStatus;
 use crate::domain::content::enrolment::{Enrolment, Shared};
 use crate::domain::{Address, Key, Kind, Message, NodeId, Token};
 use crate::error::StartError;
@@ -26,6 +29,22 @@ pub(crate) struct JoinToken {
     secret: Token,
     fingerprint: Fingerprint,
     addresses: Vec<String>,
+}
+
+/// What a machine with Compose needs beside its token.
+pub(super) const OTHER_LINES: &str = "A new machine also needs its own ROUNDTABLE_ID there, and in a chat without a domain its own ROUNDTABLE_ADVERTISE.";
+
+/// The reason and the remedy, if all servers in `status` advertise a loopback address.
+pub(super) fn why_unreachable(status: &ClusterStatus) -> Option<String> {
+    let remedy = if compose::is_used() {
+        "write ROUNDTABLE_ADVERTISE=NAME or ROUNDTABLE_DOMAIN=NAME into .env, and repeat docker compose up"
+    } else {
+        "repeat init with --move --advertise NAME"
+    };
+    let address = crate::visible::visible(&status.servers.first()?.address);
+    status.servers.iter().all(|server| is_loopback(&server.address)).then(|| {
+        format!("Other machines cannot join a chat at {address}. To change that, {remedy}.")
+    })
 }
 
 pub(super) fn random_token() -> Result<Token, StartError> {
@@ -63,9 +82,10 @@ impl JoinToken {
         format!("{}.{}@{}", self.secret.reveal(), self.fingerprint, self.addresses.join(","))
     }
 
-    /// The command that uses it, for a shell.
-    pub(super) fn command(&self) -> String {
-        format!("roundtable join {}", quoted(&crate::visible::visible(&self.reveal())))
+    /// The line that uses it: a command for a shell, or with Compose a line for `.env`.
+    pub(super) fn line(&self) -> String {
+        let start = if compose::is_used() { "ROUNDTABLE_JOIN_TOKEN=" } else { "roundtable join " };
+        format!("{start}{}", quoted(&crate::visible::visible(&self.reveal())))
     }
 
     pub(super) fn is_of(&self, key: &Key) -> bool {

@@ -38,6 +38,7 @@ mod backup;
 mod backups;
 #[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) mod certificates;
+mod compose;
 mod connect;
 pub(crate) mod consequences;
 mod editor;
@@ -111,13 +112,10 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     if let Err(error) = laboratory::pass_on(&words) {
         return ExitCode::from(failure(&error) as u8);
     }
-    let code = run_parsed(words.clone(), args::definition(), Command::read, execute);
-    if code != ExitCode::SUCCESS
-        && let Some(meant) = slips::meant_by(&words)
-    {
-        note!("Did you mean: {}", visible_lines(&meant));
+    if let Some(meant) = slips::meant_by(&words) {
+        note!("roundtable: did you mean: {}\n", visible_lines(&meant));
     }
-    code
+    run_parsed(words, args::definition(), Command::read, execute)
 }
 
 /// [Parses](parse) `words`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
@@ -179,7 +177,7 @@ fn text_of(error: &clap::Error) -> String {
 /// Prints a failure in the format of all commands.
 pub fn complain(problem: &dyn std::fmt::Display) {
     // The text may contain words of a server, so escape it.
-    let problem = visible_lines(&problem.to_string());
+    let problem = visible_lines(&compose::adapted(&problem.to_string()));
     if !logging::finish(Some(&problem)) {
         note!("roundtable: {problem}");
     }
@@ -187,7 +185,7 @@ pub fn complain(problem: &dyn std::fmt::Display) {
 
 /// Prints a remark on the input, with which the command goes on.
 fn warn(remark: &str) {
-    note!("roundtable: warning: {}", visible_lines(remark));
+    note!("roundtable: warning: {}", visible_lines(&compose::adapted(remark)));
 }
 
 /// A channel that is disconnected on ctrl-c or SIGTERM.

@@ -1,6 +1,7 @@
 //! Printing to a standard output that may be closed, for example by `head`. `println!` would panic then. These macros
 //! ignore the error: the command continues, and its result still determines the exit code.
 
+use std::cell::RefCell;
 use std::fmt::Arguments;
 use std::io::Write;
 
@@ -42,9 +43,26 @@ pub(super) fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }
 
+thread_local! {
+    /// What this thread has printed within `in_one_piece`.
+    static COLLECTED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Prints the standard output of `work` at its end, so that no line of another process interrupts it.
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+pub(super) fn in_one_piece<T>(work: impl FnOnce() -> T) -> T {
+    COLLECTED.set(Some(String::new()));
+    let result = work();
+    print(format_args!("{}", COLLECTED.take().unwrap_or_default()));
+    result
+}
+
 /// Writes `words` to standard output and flushes it.
 pub fn print(words: Arguments) {
-    write(&mut std::io::stdout().lock(), words);
+    match COLLECTED.take() {
+        Some(collected) => COLLECTED.set(Some(format!("{collected}{words}"))),
+        None => write(&mut std::io::stdout().lock(), words),
+    }
 }
 
 /// Writes `words` to standard error.

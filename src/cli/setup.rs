@@ -13,11 +13,11 @@ use clap::Args;
 use super::args::offline::{Choice, SourceOptions};
 use super::certificates::DomainArgs;
 use super::connect::Servers;
-use super::join_token::{JoinToken, LASTS, no_tls, random_token};
+use super::join_token::{JoinToken, LASTS, OTHER_LINES, no_tls, random_token, why_unreachable};
 use super::output::{quoted, say};
 use super::restore::{RestoreArgs, local_ms, restore};
 use super::user::{INVITATION_MS, SEND_LINK};
-use super::{Outcome, page_link, warn};
+use super::{Outcome, compose, page_link, warn};
 use crate::client::status_query::ask;
 use crate::client::status_query::{list_accounts, refused};
 use crate::client::{Operator, QueryError, fetch_status};
@@ -83,7 +83,7 @@ pub(crate) struct InitArgs {
     /// The chat's one address, for invitations, links to messages and webhooks
     #[arg(long, value_name = "URL", value_parser = web_url)]
     chat_url: Option<String>,
-    /// Domains or networks that the authority for browsers also covers, for servers that are added later
+    /// Domains or networks of future servers, so that these do not change the certificate authority that browsers install
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     authority_for: Vec<String>,
     /// Begin with the newest backup in this folder or bucket
@@ -134,17 +134,10 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
     }
     let plan = args.domain.plan()?;
     let mut install = Installation::for_setup(&args.machine)?;
-    // The variable of this flag may still name the key of another cluster.
-    let of_backup =
-        args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
-    let key = match (install.key()?, of_backup) {
-        (Some(own), Some(other)) if own != other => {
-            say!("The backup has another key than this machine. The machine keeps its own.");
-            own
-        }
-        (own, other) => own.or(other).map_or_else(random_key, Ok)?,
-    };
+    let key = key_for(args, &install)?;
     let (mut args, former) = (args.clone(), install.get("advertise"));
+    let authority =
+        if install.is_new() { None } else { trust::fingerprint(&own_server(&install, &key)?) };
     if args.moves {
         args.machine = relocation::relocate(&mut install, &args.machine, &key)?;
     }
@@ -184,14 +177,31 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         changes::note_waiting(&own, waiting.unwrap_or_default())?;
         changes::apply_to_chat(&install, &own, typed)?;
     }
-    invite_admin(&own, &args.admin)?;
-    let trusted = trust::establish(&install, &own, plan);
-    invite_servers(&own, &key)?;
-    let outcome = conclude(&install, &own);
-    if let Some(former) = former.filter(|_| args.moves && install.changes("advertise")) {
-        relocation::check_chat_address(&own, &former);
+    install.summarise(|| {
+        invite_admin(&own, &args.admin)?;
+        let trusted = trust::establish(&install, &own, plan);
+        trust::report_change(authority, &own);
+        invite_servers(&own, &key)?;
+        let outcome = conclude(&install, &own);
+        if let Some(former) = former.filter(|_| args.moves && install.changes("advertise")) {
+            relocation::check_chat_address(&own, &former);
+        }
+        places::confirm(&install, &own).and(trusted).map(|()| outcome)
+    })
+}
+
+/// The machine's key, or else that of the backup, or else a new one.
+fn key_for(args: &InitArgs, install: &Installation) -> Result<Key, StartError> {
+    // The variable of this flag may still name the key of another cluster.
+    let of_backup =
+        args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
+    match (install.key()?, of_backup) {
+        (Some(own), Some(other)) if own != other => {
+            say!("The backup has another key than this machine. The machine keeps its own.");
+            Ok(own)
+        }
+        (own, other) => own.or(other).map_or_else(random_key, Ok),
     }
-    places::confirm(&install, &own).and(trusted).map(|()| outcome)
 }
 
 /// `init --dir` is also the command for a restart, so a wrong folder must not go unnoticed.
@@ -254,15 +264,31 @@ fn restore_into(
     Ok((changes::inherit(install, restored.of_machine)?, original))
 }
 
-/// Prints a command for each server that is lacking to three.
+/// Prints a token for each server that is lacking to three.
 fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
     let lacking = 3_usize.saturating_sub(voters::tell(own)?);
-    if lacking > 0 {
-        say!("Run one of these on each further machine. Each works once, within an hour:\n");
+    if lacking == 0 {
+        return Ok(());
+    }
+    let unreachable =
+        why_unreachable(&patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?);
+    match &unreachable {
+        // Outside containers, further servers can share this machine's loopback.
+        _ if !compose::is_used() => {
+            say!("Run one of these on each further machine. Each works once, within an hour:\n")
+        }
+        None => say!(
+            "Write one of these lines into .env on each further machine. Each works once, within an hour.\n{OTHER_LINES}\n"
+        ),
+        Some(reason) => {
+            say!("{reason}");
+            return Ok(());
+        }
     }
     for _ in 0..lacking {
-        say!("  {}", JoinToken::issue(own, key, LASTS)?.command());
+        say!("  {}", JoinToken::issue(own, key, LASTS)?.line());
     }
+    unreachable.inspect(|reason| say!("\n{reason}"));
     Ok(())
 }
 
@@ -337,6 +363,7 @@ fn enter(
         install.save(key)?;
         reach::check(&install, others, &status, reach::NOT_JOINED)?;
     }
+    let authority = trust::fingerprint(others);
     if let Some(old) = replaced {
         voters::remove(others, old)?;
     }
@@ -345,12 +372,15 @@ fn enter(
     must_be_of(&install, running.cluster_id, status)?;
     voters::become_voter(others, &install.id()?)?;
     settle(&mut install, key, &own)?;
-    let trusted = trust::extend(&install, &own, status);
-    if voters::tell(&own)? < 3 {
-        say!("Join a third machine. For a new token: roundtable invite --server");
-    }
-    let outcome = conclude(&install, &own);
-    places::confirm(&install, &own).and(trusted).map(|()| outcome)
+    install.summarise(|| {
+        let trusted = trust::extend(&install, &own, status);
+        trust::report_change(authority, &own);
+        if voters::tell(&own)? < 3 {
+            say!("Join a third machine. For a new token: roundtable invite --server");
+        }
+        let outcome = conclude(&install, &own);
+        places::confirm(&install, &own).and(trusted).map(|()| outcome)
+    })
 }
 
 /// Fails if the data of `install`, which has the id `own`, does not belong to `cluster`.
@@ -476,13 +506,18 @@ fn conclude(install: &Installation, own: &Servers) -> Outcome {
     say!(
         "\nKeep a copy of {key_file} elsewhere: a backup needs it. For the operator's commands:\n"
     );
-    say!(
-        "  export ROUNDTABLE_KEY_FILE={key_file} ROUNDTABLE_CONNECT={}\n",
-        quoted(&own.addresses[0])
-    );
+    if compose::is_used() {
+        say!("  docker compose exec chat roundtable help\n");
+    } else {
+        say!(
+            "  export ROUNDTABLE_KEY_FILE={key_file} ROUNDTABLE_CONNECT={}\n",
+            quoted(&own.addresses[0])
+        );
+    }
+
     say!(
         "This machine's settings are in {}. For those of the chat: roundtable settings",
-        install.settings_file().display()
+        install.edited_file().display()
     );
     changes::remind(own);
     if !install.is_package && !install.belongs_to_run() {

@@ -1,4 +1,4 @@
-//! Names the command that was probably meant, after one with a similar name has failed.
+//! Names the command that was probably meant, when one with a similar name is certain to fail.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -10,7 +10,8 @@ use super::output::quoted;
 
 /// The command line that `words` (the program's name first) probably mean, without their flags.
 pub(super) fn meant_by(words: &[OsString]) -> Option<String> {
-    let (program, name) = (definition(), words.get(1)?.to_str()?);
+    let name = words.get(1)?.to_str().filter(|name| ["backup", "invite"].contains(name))?;
+    let program = definition();
     let lenient = program.find_subcommand(name)?.clone().ignore_errors(true);
     let values = |command: clap::Command, ids: &[&str]| -> Option<Vec<String>> {
         let matches = command.try_get_matches_from(&words[1..]).ok()?;

@@ -144,6 +144,8 @@ fn a_slip_names_the_command_that_was_meant() {
         ("invite bob@example.org", Some("user add NAME --mail bob@example.org")),
         ("invite server", Some("invite --server")),
         ("invite --connect a:1", None),
+        ("invite --server --valid-for 1h", None),
+        ("backup now --help", None),
     ] {
         let words: Vec<_> = format!("roundtable {typed}").split(' ').map(Into::into).collect();
         assert_eq!(slips::meant_by(&words), meant.map(|meant| format!("roundtable {meant}")));

@@ -65,6 +65,7 @@ class Host:
         self.follow("Start the chat")
         log = until("the setup ends", lambda: re.search(r"(?s)\A.*he setup is .*", self.run("docker compose logs chat")), PATIENCE)[0]
         assert "The setup is complete." in log, log
+        assert not re.search(r"export |roundtable (join|init)|--authority-for", log), log
         return log
 
     def operate(self, words, check=True):
@@ -86,10 +87,10 @@ class Team(Case):
     def host(self, name, settings="", volumes=()):
         return self.closing(Host(self.folder(), name, settings, volumes))
 
-    def joining(self, name, output, settings):
-        token = re.search(r"roundtable join (\S+)", output)[1]
+    def joining(self, name, output, has_address=True):
+        token = re.search(r"ROUNDTABLE_JOIN_TOKEN=(\S+)", output)[1]
         lines = documented("Add two machines", "ini").replace("=TOKEN", f"={token}").replace("=host2", f"={name}")
-        return self.host(name, lines + settings)
+        return self.host(name, lines if has_address else re.sub(r".*\n\Z", "", lines))
 
     def authority_of(self, host):
         with DIRECT.open(f"http://{host.ip}:7001/certificate/authority.crt") as answer:
@@ -111,14 +112,19 @@ class Team(Case):
         return page
 
     def test_three_machines_lose_nothing(self):
-        private = documented("On a private network", "ini")
-        first = self.host("host1", private)
+        first = self.host("host1")
+        trial = first.start()
+        self.assertIn("ROUNDTABLE_ADVERTISE", trial)
+        self.assertNotIn("JOIN_TOKEN", trial)
+        first.set(documented("On a private network", "ini"))
         log, hosts = first.start(), [first]
+        self.assertIn("NEW fingerprint", log)
         first.follow("Keep the key")
         for name in ("host2", "host3"):
-            hosts.append(self.joining(name, first.follow("Add two machines"), private.replace("host1", name)))
+            hosts.append(self.joining(name, first.follow("Add two machines")))
             joined = hosts[-1].start()
         self.assertIn("3 servers vote", joined)
+        self.assertIn("NEW fingerprint", joined)
         self.assertIn("password", first.operate("client --name stranger", check=False))
         page, said = self.log_in(log, self.authority_of(first), {host.name: host for host in hosts}), ["before", "after the kill"]
         page.say(said[0])
@@ -133,7 +139,7 @@ class Team(Case):
         for host in reversed(hosts):
             host.run("docker compose up --detach")
         for host in hosts:
-            self.assertNotIn("roundtable join", host.follow("Start the chat"))
+            self.assertNotIn("JOIN_TOKEN", host.follow("Start the chat"))
             self.assertEqual(host.texts(), said)
 
         # No backup has this message.
@@ -143,7 +149,7 @@ class Team(Case):
         hosts[1].close()
         self.assertIn("stop its container", survivor.run("docker compose run --rm chat recover --yes", check=False))
         output = survivor.run(documented("Recover from one volume").replace("recover", "recover --yes"))
-        newcomer = self.joining("host4", output, private.replace("host1", "host4"))
+        newcomer = self.joining("host4", output)
         newcomer.start()
         self.assertEqual([survivor.texts(), newcomer.texts()], [[*said, "latest"]] * 2)
         self.assertIn("messages: 3", survivor.follow("Try a backup"))
@@ -178,7 +184,7 @@ class Team(Case):
         page.close()
         first.set(documented("With a domain", "ini") + "ROUNDTABLE_ACME_DIRECTORY=https://pebble:14000/dir\nROUNDTABLE_ACME_CA=/ca/pebble.crt\n")
         first.start()
-        second = self.joining("host2", first.follow("Add two machines"), "")
+        second = self.joining("host2", first.follow("Add two machines"), has_address=False)
         second.start()
         page = self.log_in(second.operate("user add bob --invite"), root, {"chat.example.org": second})
         page.say("with a certificate")

@@ -35,6 +35,7 @@ class CommandLine(MachineCase):
         first, second = self.machines(2)
         founder, log = self.supervise(first, "setup is complete", backup_keep="3", rooms_max="77")
         self.assertIn("#invitation=admin:", log)
+        self.assertNotIn(" INFO ", log[log.index("The first admin"):log.rindex("roundtable join")])
         self.assertRegex(first.operate("settings").stdout, r"rooms-max +77")
         first.operate("settings", "set", "backup-keep=9")
         self.assertIn("stop its container", run("recover", "--dir", first.folder, code=1).stderr)
@@ -79,6 +80,49 @@ class CommandLine(MachineCase):
         self.assertIn("admin", run(*named, "user", "list", program="env").stdout)
         self.assertTrue(tokens_in(run("--chdir", machine.folder, *command, "invite", "--server", program="env")))
         self.assertIn("answers on UDP", run(*named, "user", "list", "--cluster", "other", program="env", code=1).stderr)
+        home = self.folder().resolve()
+        listing = ["--chdir", home, *command, "user", "list"]
+        self.assertIn(f"no chat in {home}, {home}/chat or /etc/roundtable", run(*listing, program="env", code=1).stderr)
+        (home / "chat").symlink_to(machine.folder)
+        self.assertIn("admin", run(*listing, program="env").stdout)
+
+    def test_init_nests_no_chat_unnoticed(self):
+        outer, inner = self.machines(2)
+        outer.set_up("init")
+        init = [Path(PROGRAM).resolve(), "init", "--advertise", outer.address, "--dir"]
+        for current, typed in (outer.folder, "n1"), (outer.data, "./n1/"):
+            self.assertIn(f"give --dir {outer.folder.resolve()}", run("--chdir", current, *init, typed, program="env", code=2).stderr)
+            self.assertFalse((current / typed).exists())
+        self.assertIn("existing chat", run("--chdir", outer.folder, *init, ".", program="env").stdout)
+        inner.folder = outer.folder / "trial"
+        self.assertIn("inside the folder of another server", inner.set_up("init").stderr)
+
+    def test_a_changed_certificate_authority_is_reported(self):
+        first, covered, other = self.machines(3)
+        token, _ = tokens_in(first.set_up("init", "--authority-for", "127.0.0.2/32"))
+        self.assertNotIn("NEW fingerprint", covered.set_up("join", token).stdout)
+        first.ip, first.port, first.address = other.ip, other.port, other.address
+        self.assertIn("NEW fingerprint", first.set_up("init", "--move").stdout)
+
+    def test_with_compose_the_advice_is_about_its_settings_file(self):
+        (machine,) = self.machines(1)
+        refused, _ = self.supervise(machine, "add ROUNDTABLE_ACCEPT_TERMS=yes", compose="yes", domain="chat.test")
+        self.assertEqual(refused.wait(DEADLINE), 2)
+        _, log = self.supervise(machine, "setup is complete", compose="yes")
+        self.assertRegex(log, r"cannot join .* ROUNDTABLE_ADVERTISE=NAME .* \.env")
+        self.assertNotRegex(log, r"export |roundtable join|JOIN_TOKEN|--authority-for|unknown")
+
+    def test_a_slip_gets_its_remedy_first(self):
+        self.assertRegex(run("backup", "now", code=2).stderr, r"\Aroundtable: did you mean: roundtable backups now\n")
+        self.assertRegex(run("completions", code=2).stderr, r"bash, .*zsh")
+
+    def test_the_headings_exist_that_the_tests_of_a_release_follow(self):
+        named = re.findall(r"documented (\w+) (?:'(.+?)'|(\w+))(?: (\d))?", (ROOT / "deploy/test-package.sh").read_text())
+        team = re.findall(r'(?:follow|documented)\("(.+?)"', (ROOT / "tests/containers/test_team.py").read_text())
+        self.assertTrue(named and team)
+        for page, heading, word, block in named + [("containers", heading, "", "") for heading in team]:
+            below = (ROOT / f"docs/operate/{page}.md").read_text().partition(f"## {heading or word}\n")[2].partition("\n##")[0]
+            self.assertGreaterEqual(len(re.findall(r"```(?:sh|ini)\n", below)), int(block or 1), f"{page}: {heading or word}")
 
     def test_a_name_leads_past_a_server_that_is_cut_off(self):
         _, working, lone = self.machines(3)

@@ -18,12 +18,12 @@ use serde_json::Value;
 
 use super::foreground::Foreground;
 use super::machine::{MachineArgs, machine_name};
-use super::service;
+use super::{local, service};
 use crate::cli::args::Command;
 use crate::cli::environment::variable_of;
-use crate::cli::output::say;
+use crate::cli::output::{in_one_piece, say};
 use crate::cli::server::authority_ranges;
-use crate::cli::text_of;
+use crate::cli::{compose, text_of, warn};
 use crate::config;
 use crate::config::key_file::given_key;
 use crate::config::moved;
@@ -36,7 +36,7 @@ use crate::network::bind_listener;
 use crate::network::tls::PublicCertificate;
 use crate::storage::files::if_present;
 
-const PACKAGE_FOLDER: &str = "/etc/roundtable";
+pub(super) const PACKAGE_FOLDER: &str = "/etc/roundtable";
 const PACKAGE_DATA: &str = "/var/lib/roundtable";
 /// The file in which `roundtable run` records the flags that it has applied.
 pub(super) const RUN_FLAGS: &str = "run-flags.json";
@@ -131,12 +131,18 @@ impl Installation {
 
     /// [Opens](Self::open) the installation that `machine` names.
     pub(super) fn of_machine(machine: &MachineArgs) -> Result<Self, StartError> {
+        machine.dir.as_deref().map_or(Ok(()), local::must_not_repeat_folder)?;
         Ok(Self { foreground: machine.foreground.clone(), ..Self::open(machine.dir.as_deref())? })
     }
 
     /// Whether `roundtable run` starts this machine's server.
     pub(super) fn belongs_to_run(&self) -> bool {
-        self.foreground.is_some() || self.folder.join(RUN_FLAGS).exists()
+        self.foreground.is_some() || compose::is_used() || self.folder.join(RUN_FLAGS).exists()
+    }
+
+    /// Runs the last steps of a setup. A server in the foreground shares the output, and its log must not interrupt links and tokens.
+    pub(super) fn summarise<T>(&self, steps: impl FnOnce() -> T) -> T {
+        if self.foreground.is_some() { in_one_piece(steps) } else { steps() }
     }
 
     /// [Opens](Self::open) the installation for `init` or `join`.
@@ -144,6 +150,12 @@ impl Installation {
         let install = Self::of_machine(machine)?;
         if !install.is_new {
             say!("This machine is set up already.");
+        } else if let Some(outer) = machine.dir.as_deref().and_then(local::enclosing_chat) {
+            warn(&format!(
+                "{} is inside the folder of another server, {}",
+                install.folder.display(),
+                outer.display()
+            ));
         }
         Ok(install)
     }
@@ -190,6 +202,11 @@ impl Installation {
 
     pub(super) fn settings_file(&self) -> PathBuf {
         self.folder.join(if self.is_package { "local.env" } else { "settings.json" })
+    }
+
+    /// The file in which the operator changes this machine's settings.
+    pub(super) fn edited_file(&self) -> PathBuf {
+        if compose::is_used() { ".env".into() } else { self.settings_file() }
     }
 
     pub(super) fn key_file(&self) -> PathBuf {

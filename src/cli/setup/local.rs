@@ -1,28 +1,31 @@
-//! Finds the chat that is installed on this machine, for a command that has no address.
+//! Finds the chat that is installed on this machine, for a command that has no address or names a wrong folder.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::Installation;
+use super::installation::PACKAGE_FOLDER;
 use crate::cli::args::ConnectArgs;
 use crate::cli::connect::named_cluster;
-use crate::cli::output::note;
+use crate::cli::output::{note, quoted};
 use crate::config;
 use crate::error::StartError;
 
-/// `args` with the servers of the installation, its own first, and with its key. `None` if there is none, or `args` mean another cluster.
-pub(in crate::cli) fn with_installation(
-    args: &ConnectArgs,
-) -> Result<Option<ConnectArgs>, StartError> {
-    let named = std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from);
-    let dir = named.or_else(|| std::env::current_dir().ok().filter(|dir| is_own_chat(dir)));
-    let Some(install) = Installation::inspect(dir.as_deref())? else { return Ok(None) };
+/// The `--dir` in the manual.
+const USUAL_FOLDER: &str = "chat";
+
+/// `args` with the servers of the installation, its own first, and with its key. The error says where the command has looked.
+pub(in crate::cli) fn with_installation(args: &ConnectArgs) -> Result<ConnectArgs, StartError> {
+    let install = find()?;
     let differs = |flag, typed: String| install.get(flag) != Some(typed);
     if named_cluster(args).is_some_and(|name| differs("cluster", name.to_string()))
         || (args.discovery_port != config::DISCOVERY_PORT
             && differs("discovery-port", args.discovery_port.to_string()))
     {
-        return Ok(None);
+        return Err(StartError::Other(format!(
+            "the chat in {} has another --cluster or --discovery-port",
+            install.folder.display()
+        )));
     }
     let mut args = args.clone();
     args.connect = [vec![install.local_address()], install.peers()].concat();
@@ -30,13 +33,54 @@ pub(in crate::cli) fn with_installation(
         args.key_file = Some(install.key_file());
     }
     note!("Using the chat in {}.", install.folder.display());
-    Ok(Some(args))
+    Ok(args)
+}
+
+fn find() -> Result<Installation, StartError> {
+    if let Some(named) = std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()) {
+        return Installation::inspect(Some(named.as_ref()))?.ok_or_else(|| {
+            StartError::Other(format!("ROUNDTABLE_DIR is {}, which has no chat", named.display()))
+        });
+    }
+    let current = std::env::current_dir().unwrap_or_else(|_| ".".into());
+    let usual = current.join(USUAL_FOLDER);
+    let candidates = [Some(&*current), is_own(&usual).then_some(&*usual)];
+    Installation::inspect(candidates.into_iter().flatten().find(|dir| is_own_chat(dir)))?.ok_or_else(|| {
+        StartError::Other(format!(
+            "you have no chat in {}, {} or {PACKAGE_FOLDER}; ROUNDTABLE_DIR names another folder",
+            current.display(),
+            usual.display()
+        ))
+    })
+}
+
+/// The folder of the chat within which `dir` would become a new one.
+pub(super) fn enclosing_chat(dir: &Path) -> Option<PathBuf> {
+    let full = std::path::absolute(dir).ok().filter(|dir| !dir.join("settings.json").exists())?;
+    let existing = full.ancestors().find_map(|folder| folder.canonicalize().ok())?;
+    existing.ancestors().find(|folder| is_own_chat(folder)).map(PathBuf::from)
+}
+
+/// Refuses `--dir chat` within the folder `chat`, where it means the existing chat.
+pub(super) fn must_not_repeat_folder(dir: &Path) -> Result<(), StartError> {
+    let is_meant = |outer: &PathBuf| {
+        outer.ends_with(dir.strip_prefix(".").unwrap_or(dir))
+            && dir.file_name().is_some()
+            && std::env::current_dir().is_ok_and(|current| current.starts_with(outer))
+    };
+    let Some(outer) = enclosing_chat(dir).filter(is_meant) else { return Ok(()) };
+    Err(StartError::Usage(format!(
+        "you are in a chat's folder, so --dir {} would make a second chat inside it; nothing was changed. For the existing chat, give --dir {}",
+        dir.display(),
+        quoted(&outer.to_string_lossy())
+    )))
 }
 
 /// Files of another user, as in `/tmp`, must not decide where a password is sent.
 fn is_own_chat(dir: &Path) -> bool {
-    let user = rustix::process::geteuid().as_raw();
-    ["settings.json", "cluster.key"]
-        .iter()
-        .all(|name| dir.join(name).symlink_metadata().is_ok_and(|file| file.uid() == user))
+    ["settings.json", "cluster.key"].iter().all(|name| is_own(&dir.join(name)))
+}
+
+fn is_own(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|file| file.uid() == rustix::process::geteuid().as_raw())
 }

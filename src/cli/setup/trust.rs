@@ -7,7 +7,7 @@ use crate::cli::connect::Servers;
 use crate::cli::explain::look_as_browser;
 use crate::cli::output::say;
 use crate::cli::page_link::page_of;
-use crate::cli::warn;
+use crate::cli::{compose, warn};
 use crate::client::{QueryError, fetch_status};
 use crate::domain::Key;
 use crate::domain::content::ClusterStatus;
@@ -88,7 +88,9 @@ pub(super) fn establish(
         tell(&status);
     } else if install.get("tls-cert").is_some() {
         warn_as_browser(own, &status);
-        say!("\nEach machine that joins needs its certificate, too: add --tls-cert and --tls-key.");
+        let advice =
+            "Each machine that joins needs its certificate, too: add --tls-cert and --tls-key.";
+        say!("\n{}", compose::adapted(advice));
     } else {
         say!(
             "\nBrowsers warn until they have the chat's certificate authority. Its page and fingerprint:\n"
@@ -97,11 +99,40 @@ pub(super) fn establish(
         if let Err(error) = crate::cli::authority::run(own) {
             warn(&error.to_string());
         }
+        let setting = if compose::is_used() {
+            "ROUNDTABLE_AUTHORITY_FOR=10.0.7.0/24 in .env"
+        } else {
+            "init --authority-for 10.0.7.0/24"
+        };
         say!(
-            "\nIt changes when a machine joins, unless --authority-for or a common domain covers that. Then see: roundtable invite --authority"
+            "\nWhen a machine joins or gets a new address, the certificate authority changes, and people must install it again."
+        );
+        say!(
+            "To avoid that, name the network or domain of all machines in advance, such as: {setting}"
         );
     }
     Ok(())
+}
+
+/// The fingerprint of the certificate authority that `servers` offer to browsers, if they answer and offer one.
+#[cfg(feature = "web")]
+pub(super) fn fingerprint(servers: &Servers) -> Option<String> {
+    servers.ask(crate::cli::authority::fingerprint_at).ok().flatten()
+}
+
+#[cfg(not(feature = "web"))]
+pub(super) fn fingerprint(_servers: &Servers) -> Option<String> {
+    None
+}
+
+/// Says so if the certificate authority no longer has its `former` fingerprint.
+pub(super) fn report_change(former: Option<String>, own: &Servers) {
+    if former.is_some_and(|former| fingerprint(own).is_some_and(|present| present != former)) {
+        say!(
+            "\nThe certificate authority has a NEW fingerprint. Browsers with the former one warn at a new address."
+        );
+        say!("Send people the new page and fingerprint, from: roundtable invite --authority");
+    }
 }
 
 /// The end of `join`. `other` is the status of a server that was there before.
@@ -120,7 +151,7 @@ pub(super) fn extend(
         warn(&format!(
             "{} has a public certificate, and this machine has none, so browsers warn here. Put --tls-cert and --tls-key into {} and restart it, or let the chat order its own: roundtable certificates start --domain NAME --accept-terms",
             other.node,
-            install.settings_file().display()
+            install.edited_file().display()
         ));
     }
     Ok(())

@@ -144,7 +144,7 @@ impl Appender<'_> {
         self.notes.converted = index;
         if !self.storage.messages.has_shared_blocks() {
             log::info!(
-                "from entry {index} on old messages move to the store, which version 0.2 cannot read"
+                "from entry {index} on the log needs version 0.3, and old messages move to the store"
             );
         }
     }
