@@ -65,6 +65,9 @@ fn download(conn: &TCPConnection) -> io::Result<Option<CertificateDer<'static>>>
         && let Some(more) = conn.receive_raw(take)?
     {
         answer.extend(more);
+        if let Ok(certificate) = CertificateDer::from_pem_slice(&answer) {
+            return Ok(Some(certificate));
+        }
     }
-    Ok(CertificateDer::from_pem_slice(&answer).ok())
+    Ok(None)
 }

@@ -117,7 +117,8 @@ pub(super) fn establish(
 /// The fingerprint of the certificate authority that `servers` offer to browsers, if they answer and offer one.
 #[cfg(feature = "web")]
 pub(super) fn fingerprint(servers: &Servers) -> Option<String> {
-    servers.ask(crate::cli::authority::fingerprint_at).ok().flatten()
+    // A busy server can miss the timeout. A stopped one refuses each attempt at once.
+    (0..3).find_map(|_| servers.ask(crate::cli::authority::fingerprint_at).ok()).flatten()
 }
 
 #[cfg(not(feature = "web"))]
