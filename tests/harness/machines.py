@@ -16,8 +16,8 @@ from tests.harness.servers import ENV, PROGRAM, free_port, listens, until
 SECRET = "secret-of-the-test-store"
 
 
-def run(*words, code=0, program=PROGRAM):
-    done = subprocess.run([program, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENV, check=False, timeout=600)
+def run(*words, code=0, program=PROGRAM, stdin=subprocess.DEVNULL):
+    done = subprocess.run([program, *words], stdin=stdin, capture_output=True, text=True, env=ENV, check=False, timeout=600)
     assert code in (None, done.returncode), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     return done
 

@@ -1,5 +1,6 @@
 """`run`, how commands find the chat, the allocator's tunables, and what the program says about itself."""
 
+import os
 import re
 import socket
 import subprocess
@@ -90,8 +91,10 @@ class CommandLine(MachineCase):
         outer, inner = self.machines(2)
         outer.set_up("init")
         init = [Path(PROGRAM).resolve(), "init", "--advertise", outer.address, "--dir"]
+        _, terminal = (self.enterContext(os.fdopen(end)) for end in os.openpty())
         for current, typed in (outer.folder, "n1"), (outer.data, "./n1/"):
-            self.assertIn(f"give --dir {outer.folder.resolve()}", run("--chdir", current, *init, typed, program="env", code=2).stderr)
+            refusal = run("--chdir", current, *init, typed, program="env", code=2, stdin=terminal)
+            self.assertIn(f"give --dir {outer.folder.resolve()}", refusal.stderr)
             self.assertFalse((current / typed).exists())
         self.assertIn("existing chat", run("--chdir", outer.folder, *init, ".", program="env").stdout)
         inner.folder = outer.folder / "trial"

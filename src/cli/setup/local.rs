@@ -1,5 +1,6 @@
 //! Finds the chat that is installed on this machine, for a command that has no address or names a wrong folder.
 
+use std::io::IsTerminal as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -61,10 +62,11 @@ pub(super) fn enclosing_chat(dir: &Path) -> Option<PathBuf> {
     existing.ancestors().find(|folder| is_own_chat(folder)).map(PathBuf::from)
 }
 
-/// Refuses `--dir chat` within the folder `chat`, where it means the existing chat.
+/// Refuses `--dir chat` within the folder `chat`, where it means the existing chat. A script only gets a warning, because released scripts may nest chats.
 pub(super) fn must_not_repeat_folder(dir: &Path) -> Result<(), StartError> {
     let is_meant = |outer: &PathBuf| {
         outer.ends_with(dir.strip_prefix(".").unwrap_or(dir))
+            && std::io::stdin().is_terminal()
             && dir.file_name().is_some()
             && std::env::current_dir().is_ok_and(|current| current.starts_with(outer))
     };
