@@ -109,6 +109,8 @@ pub(super) struct Beat {
     /// Whether it has yet to take the receiver's first records, and to offer those that it has merged.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) lacks_records: bool,
+    /// Whether it can read a [`Packet::Click`]. Version 0.6 would close the link.
+    pub(super) takes_clicks: bool,
     /// The sites that the receiver [seeks](Packet::Seek), and to which the sender has a direct link.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) hears: Vec<String>,
@@ -160,7 +162,7 @@ impl Link {
             to_offer: compared.collect(),
             detour: None,
             sought: Default::default(),
-            said: Beat { lacks_records: true, ..Beat::default() },
+            said: Beat { lacks_records: true, takes_clicks: true, ..Beat::default() },
             has_records: ChatFault::UnknownSender.is_planted(),
             pasts: Pasts::default(),
             handed: BTreeMap::new(),

@@ -1,5 +1,6 @@
 //! Several clusters as one chat: real nodes on a simulated network.
 
+mod clicks;
 mod cuts;
 mod features;
 mod homes;

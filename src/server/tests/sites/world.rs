@@ -37,6 +37,8 @@ pub(super) struct World {
     pub(super) people: BTreeMap<String, Person>,
     /// Packets from the first to the second site are held back, and dials fail.
     pub(super) cuts: BTreeSet<(usize, usize)>,
+    /// A site whose links are those of version 0.6: it must get no click.
+    pub(super) without_clicks: Option<usize>,
     pub(super) traffic: Traffic,
     pub(super) ms: u64,
     seed: u64,
@@ -282,10 +284,19 @@ impl World {
             && !self.cuts.contains(&(*from, *to))
             && let Some((_, next)) = queue.pop_front_if(|(due, _)| *due <= self.ms)
         {
-            let Some(msg) = next else {
+            let Some(mut msg) = next else {
                 self.sites[*to].hang_up(receiver);
                 break;
             };
+            if let Some(old) = self.without_clicks {
+                let json = msg.content.text_or_json().replace("takes_clicks", "unknown");
+                assert!(old != *to || !json.contains(r#"{"click":"#), "{json}");
+                if old == *from
+                    && let Ok(content) = serde_json::from_str::<Value>(&json)
+                {
+                    msg = msg.with_content(&content);
+                }
+            }
             self.traffic.packets += 1;
             self.traffic.bytes += msg.to_frame().len() as u64;
             self.traffic.rows +=
