@@ -11,7 +11,7 @@ use std::iter::Peekable;
 use std::ops::Range;
 use std::vec::IntoIter;
 
-use self::blocks::{count_ones, is_between_ones, item, list_item, quote, quoted_code, unquoted};
+use self::blocks::{count_ones, gap_between_ones, item, list_item, quote, quoted_code, unquoted};
 use crate::domain::formatting::{BOLD, ITALIC, STRUCK_OUT, UNDERLINE};
 use crate::domain::markup::{
     Atom, AtomKind, Role, displayed_atoms, heading, is_pasted, marks, masked,
@@ -65,9 +65,13 @@ fn counted(text: &str) -> String {
         return text.into();
     }
     let (depths, words): (Vec<_>, Vec<_>) = masked.split('\n').map(unquoted).unzip();
-    let is_gap = |at: usize| is_between_ones(&words, at) && depths[at] == depths[at - 1];
-    let lines: Vec<_> =
-        (0..words.len()).filter(|at| !is_gap(*at)).map(|at| (depths[at], words[at])).collect();
+    let (mut lines, mut at) = (Vec::new(), 0);
+    while at < words.len() {
+        lines.push((depths[at], words[at]));
+        let gap = gap_between_ones(&words, at + 1, (text, &masked));
+        let is_one_quote = depths[at..=at + gap].iter().all(|depth| *depth == depths[at]);
+        at += if is_one_quote { 1 + gap } else { 1 };
+    }
     let level = |&(depth, line): &(usize, &str)| list_item(line).map(|_| depth);
     let (mut out, mut done) = (String::new(), 0);
     for run in lines.chunk_by(|above, below| level(above) == level(below)) {

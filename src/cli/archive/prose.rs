@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::cli::markdown::CODE;
 use crate::cli::markdown::blocks::{
-    DEPTH_MAX, count_ones, is_between_ones, list_item, quote, quoted_code,
+    DEPTH_MAX, count_ones, gap_between_ones, list_item, quote, quoted_code,
 };
 use crate::domain::emoji::{may_follow, name_at};
 use crate::domain::formatting::{
@@ -121,10 +121,13 @@ impl Writer<'_> {
             self.depth = depth;
             let quoted: Vec<_> =
                 lines.iter().map_while(|it| quote(it).filter(|_| depth < DEPTH_MAX)).collect();
-            let is_listed =
-                |at: &usize| list_item(lines[*at]).is_some() || is_between_ones(lines, *at);
-            let listed = (0..lines.len()).take_while(|at| is_prose && is_listed(at)).count();
-            let mut items: Vec<_> = lines[..listed].iter().copied().filter_map(list_item).collect();
+            let (mut items, mut gaps, mut listed) = (Vec::new(), Vec::new(), 0);
+            while is_prose && let Some(item) = lines.get(listed).copied().and_then(list_item) {
+                let gap = gap_between_ones(lines, listed + 1, (self.text, self.masked));
+                items.push(item);
+                gaps.push(&lines[listed + 1..][..gap]);
+                listed += 1 + gap;
+            }
             let rows = if quoted.len() + items.len() > 0 { Vec::new() } else { table_rows(lines) };
             lines = &lines[(quoted.len() + listed + rows.len()).max(1)..];
             let due = std::mem::take(&mut line_break);
@@ -132,7 +135,7 @@ impl Writer<'_> {
                 self.within("blockquote", "", |it| it.blocks(&quoted, depth + 1));
             } else if !items.is_empty() {
                 count_ones(&mut items);
-                self.list(&items);
+                self.list(&items, &gaps);
             } else if !rows.is_empty() {
                 self.within("table", "", |it| it.table(&rows));
             } else if let Some(title) = heading(line).filter(|_| is_prose) {
@@ -157,10 +160,11 @@ impl Writer<'_> {
         self.out.extend(["</", tag, ">"]);
     }
 
-    fn list(&mut self, items: &[(usize, Option<u16>, &str)]) {
+    /// `gaps` has the lines that follow each item and belong to it.
+    fn list(&mut self, items: &[(usize, Option<u16>, &str)], gaps: &[&[&str]]) {
         // The indent and the tag of each list around the item.
         let mut open: Vec<(usize, &str)> = Vec::new();
-        for &(indent, number, words) in items {
+        for (&(indent, number, words), gap) in items.iter().zip(gaps) {
             let tag = number.map_or("ul", |_| "ol");
             let is_inside = |open: &[(usize, &str)]| {
                 open.last().is_none_or(|it| indent >= it.0 + 2 && open.len() < DEPTH_MAX)
@@ -179,6 +183,9 @@ impl Writer<'_> {
             }
             self.out.push_str(&number.map_or("<li>".into(), |it| format!(r#"<li value="{it}">"#)));
             self.inline(words);
+            for line in *gap {
+                self.inline(line.trim_matches(' '));
+            }
         }
         self.out.extend(open.iter().rev().flat_map(|it| ["</li></", it.1, ">"]));
     }

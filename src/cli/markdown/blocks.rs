@@ -57,10 +57,23 @@ pub(crate) fn quoted_code(code: &str, depth: usize, bar: &str) -> String {
         .unwrap_or_else(|| code.into())
 }
 
-/// Whether the line `at` is an empty one between two items with the number 1. It does not end their list.
-pub(crate) fn is_between_ones(lines: &[&str], at: usize) -> bool {
-    let is_one = |line| matches!(list_item(line), Some((_, Some(1), _)));
-    at > 0 && matches!(lines[at - 1..], [above, "", below, ..] if is_one(above) && is_one(below))
+/// How many lines from `at` on stand between two items with the number 1 without ending their list: blocks of code, and single empty lines.
+/// The `lines` are parts of `masked`, which has the indexes of `text`.
+pub(crate) fn gap_between_ones(lines: &[&str], at: usize, (text, masked): (&str, &str)) -> usize {
+    let is_one =
+        |at: usize| matches!(lines.get(at).copied().and_then(list_item), Some((_, Some(1), _)));
+    if at == 0 || !is_one(at - 1) {
+        return 0;
+    }
+    let is_gap = |at: &usize| match lines[*at].trim_matches(' ') {
+        "" => !lines[at - 1].trim_matches(' ').is_empty(),
+        words => {
+            words.chars().all(|c| c == MASK)
+                && text[words.as_ptr().addr() - masked.as_ptr().addr()..].starts_with("```")
+        }
+    };
+    let count = (at..lines.len()).take_while(is_gap).count();
+    if is_one(at + count) { count } else { 0 }
 }
 
 /// Numbers each list among consecutive `items` that was typed as `1.`, `1.`, `1.`.

@@ -190,6 +190,7 @@ class Parser {
     this.isProse = isProse;
     this.text = text;
     this.atoms = atoms;
+    this.codeStarts = new Set(atoms.filter(({ tag }) => tag === "pre").map(({ from }) => from));
   }
 
   /**
@@ -209,10 +210,13 @@ class Parser {
       const line = lines[at];
       const level = this.isProse && HEADING.exec(this.#typed(line))?.[1].length;
       at += quoted.length || items.length || rows.length || 1;
-      while (items.length > 0 && this.#isBetweenOnes(lines, at)) {
-        const more = this.#run(lines, at + 1, ITEM);
+      while (items.length > 0) {
+        const gap = this.#gapBetweenOnes(lines, at);
+        if (gap.length === 0) break;
+        items.at(-1).gap = gap;
+        const more = this.#run(lines, at + gap.length, ITEM);
         items.push(...more);
-        at += 1 + more.length;
+        at += gap.length + more.length;
       }
       if (quoted.length > 0) nodes.push({ tag: "blockquote", children: this.blocks(quoted, depth + 1) });
       else if (items.length > 0) nodes.push(...this.#lists(items));
@@ -285,17 +289,28 @@ class Parser {
     return run;
   }
 
-  /** An empty line between two items with the number 1 does not end their list. @param {Range[]} lines @param {number} at */
-  #isBetweenOnes(lines, at) {
+  /**
+   * The lines from `first` on, trimmed, that stand between two items with the number 1 without ending their list: blocks of code, and single empty lines.
+   * @param {Range[]} lines @param {number} first @returns {Range[]}
+   */
+  #gapBetweenOnes(lines, first) {
     const isOne = (line) => line && ITEM.exec(this.#typed(line))?.[2] === "1";
-    return isOne(lines[at - 1]) && isOne(lines[at + 1]) && this.#typed(lines[at]) === "";
+    const gap = [];
+    for (let at = first; at < lines.length; at += 1) {
+      const [, indent, masks = ""] = /^( *)(?:(\ufffc+) *)?$/.exec(this.#typed(lines[at])) ?? [];
+      if (indent === undefined) break;
+      const from = lines[at].from + indent.length;
+      if (masks ? !this.codeStarts.has(from) : this.#typed(lines[at - 1]).trim() === "") break;
+      gap.push({ from, to: from + masks.length });
+    }
+    return isOne(lines[first - 1]) && isOne(lines[first + gap.length]) ? gap : [];
   }
 
   #lists(items) {
     const [lists, all] = [[], []];
     // The lists around the current item, the outermost first.
     const open = [];
-    for (const { indent, number, ...line } of items) {
+    for (const { indent, number, gap = [], ...line } of items) {
       const tag = number ? "ol" : "ul";
       while (open.length > 1 && indent < open.at(-1).indent) open.pop();
       const isInside = open.length === 0 || (indent >= open.at(-1).indent + 2 && open.length < DEPTH_MAX);
@@ -306,7 +321,7 @@ class Parser {
         all.push(list);
         open.push({ list, indent });
       }
-      open.at(-1).list.children.push({ tag: "li", number: number && Number(number), children: this.inline(line) });
+      open.at(-1).list.children.push({ tag: "li", number: number && Number(number), children: [line, ...gap].flatMap((part) => this.inline(part)) });
     }
     // A list that was typed as 1., 1., 1. is counted.
     for (const { children } of all) {
