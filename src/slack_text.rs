@@ -23,7 +23,7 @@ mod webhook;
 
 use std::borrow::Cow;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
@@ -31,6 +31,7 @@ use self::mrkdwn::{Markup, quoted, styled};
 #[cfg(feature = "slack")]
 pub(crate) use self::reported_emoji::{slack_name, with_names};
 pub(crate) use self::webhook::{Imported, SlackId, of_webhook};
+use crate::domain::content::controls::Control;
 
 /// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
 pub(crate) trait Names {
@@ -176,6 +177,16 @@ fn block(block: &Value, names: &dyn Names) -> String {
             let accessory = block.get("accessory").map(|one| self::block(one, names));
             join([text(&block["text"], names)].into_iter().chain(fields).chain(accessory), "\n")
         }
+    }
+}
+
+/// The element that shows the label of `control` as text, with `mark` in front of the label.
+pub(crate) fn label_element(control: &Control, mark: &str) -> Value {
+    let plain = |label: &str| json!({ "type": "plain_text", "text": format!("{mark}{label}") });
+    if control.url.is_empty() {
+        plain(&control.as_text())
+    } else {
+        json!({ "type": "button", "text": plain(&control.label), "url": control.url })
     }
 }
 

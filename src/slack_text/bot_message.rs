@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::controls::{control_of, label_of};
-use super::{Imported, SlackId, kind, list, string, webhook};
+use super::{Imported, SlackId, kind, label_element, list, string, webhook};
 use crate::domain::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
 
 /// Precedes the label of a control during the conversion. Unicode reserves this code point for the internal use of programs.
@@ -46,9 +46,17 @@ impl BotMessage {
     pub(crate) fn of(payload: &Value, names: &Imported, takes_controls: bool) -> Self {
         let mut source = payload.clone();
         remove_marks(&mut source);
-        let mut sorter = Sorter { takes_controls, ..Sorter::default() };
+        let mut sorter = Sorter {
+            names,
+            takes_controls,
+            controls: Vec::new(),
+            warnings: BTreeSet::new(),
+            unknown: BTreeSet::new(),
+            ids: 0,
+        };
         let shown = sorter.message(&mut source);
-        let (marked, unknown) = webhook::convert(&shown, names, true);
+        let (marked, mut unknown) = webhook::convert(&shown, names, true);
+        unknown.append(&mut sorter.unknown);
         let Sorter { mut controls, mut warnings, .. } = sorter;
         let lines = marked
             .split('\n')
@@ -90,6 +98,10 @@ fn plain(text: &str) -> Value {
     json!({ "type": "plain_text", "text": text })
 }
 
+fn is_link(element: &Value) -> bool {
+    kind(element) == "button" && element["url"].is_string()
+}
+
 /// The objects in the list `field` of `value`.
 fn objects<'a>(value: &'a mut Value, field: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
     value
@@ -101,16 +113,18 @@ fn objects<'a>(value: &'a mut Value, field: &str) -> impl Iterator<Item = &'a mu
 }
 
 /// Sorts elements into controls, text, and what the chat lacks. Each method returns what Markdown should show.
-#[derive(Default)]
-struct Sorter {
+struct Sorter<'a> {
+    names: &'a Imported,
     takes_controls: bool,
     controls: Vec<Control>,
     warnings: BTreeSet<String>,
+    /// The ids in confirmations that `names` lacks.
+    unknown: BTreeSet<SlackId>,
     /// How many ids it has made up.
     ids: usize,
 }
 
-impl Sorter {
+impl Sorter<'_> {
     fn message(&mut self, source: &mut Value) -> Value {
         // The text still says what the message is about if no block has words.
         let has_words = !super::blocks(&source["blocks"], &()).is_empty();
@@ -153,13 +167,15 @@ impl Sorter {
         for block in objects(parent, "blocks") {
             let (group, mut others, first) =
                 (self.id_of(block, "block_id"), Vec::new(), self.controls.len());
+            let has_controls = list(&block["elements"]).any(|element| {
+                ["button", "static_select"].contains(&kind(element)) && !is_link(element)
+            });
             match kind(block) {
                 "actions" | "context" => others.extend(
-                    objects(block, "elements").filter_map(|element| self.element(element, &group)),
+                    objects(block, "elements")
+                        .filter_map(|element| self.element(element, &group, has_controls)),
                 ),
-                known
-                    if SHOWN.contains(&known) || block["url"].is_string() && known == "button" =>
-                {
+                known if SHOWN.contains(&known) || is_link(block) => {
                     shown.push(block.clone());
                 }
                 other => {
@@ -169,26 +185,35 @@ impl Sorter {
                     shown.push(json!({ "text": block["text"], "fields": block["fields"] }));
                     let accessory =
                         block.get_mut("accessory").filter(|element| element.is_object());
-                    others.extend(accessory.and_then(|element| self.element(element, &group)));
+                    others
+                        .extend(accessory.and_then(|element| self.element(element, &group, false)));
                 }
             }
             let labels = self.controls[first..]
                 .iter()
-                .map(|control| plain(&format!("{MARK}{}", control.as_text())));
+                .map(|control| label_element(control, &MARK.to_string()));
             let rows = [others, labels.collect()].into_iter().filter(|row| !row.is_empty());
             shown.extend(rows.map(|row| json!({ "type": "context", "elements": row })));
         }
         shown
     }
 
-    /// `None` if `element` has become a control.
-    fn element(&mut self, element: &mut Value, group: &str) -> Option<Value> {
-        let is_link = kind(element) == "button" && element["url"].is_string();
-        if is_link || kind(element).is_empty() || SHOWN.contains(&kind(element)) {
+    /// `None` if `element` has become a control. A link becomes one only if its row `has_controls`, so that it stays among them.
+    fn element(&mut self, element: &mut Value, group: &str, has_controls: bool) -> Option<Value> {
+        if is_link(element) && !has_controls
+            || kind(element).is_empty()
+            || SHOWN.contains(&kind(element))
+        {
             return Some(element.clone());
         }
         self.id_of(element, "action_id");
-        let reason = match control_of(element, group) {
+        let markdown = |text: &Value| {
+            let (converted, unknown) =
+                webhook::convert(&json!({ "blocks": [{ "text": text }] }), self.names, true);
+            self.unknown.extend(unknown);
+            converted
+        };
+        let reason = match control_of(element, group, markdown) {
             None => "unsupported",
             Some(_) if !self.takes_controls => "unavailable",
             Some(control) if control.check().is_err() || self.controls.len() == CONTROLS_MAX => {
@@ -199,7 +224,7 @@ impl Sorter {
                 return None;
             }
         };
-        Some(self.lacking(element, reason))
+        Some(if is_link(element) { element.clone() } else { self.lacking(element, reason) })
     }
 
     /// The mark for `element`, such as `[Due date: datepicker not available]`.
@@ -237,12 +262,12 @@ mod tests {
             { "type": "input", "label": plain("Why") },
         ], "attachments": [{ "blocks": [{ "type": "actions", "elements": [button("No")] }], "actions": [{ "type": "button", "text": "Old" }] }] });
         let message = BotMessage::of(&payload, &Imported::new(), true);
-        let expected = "@here\nlunch\n[🌮 \\@here]\n[Log](https://a.example) · [datepicker not available] · [: button not available]\n\
-            [Yes] · [Choose: S]\n[Why: input not available]\n> [No]\n> [Old: button not available]";
+        let expected = "@here\nlunch\n[🌮 \\@here]\n[datepicker not available] · [: button not available]\n\
+            [Yes] · [Log](https://a.example) · [Choose: S]\n[Why: input not available]\n> [No]\n> [Old: button not available]";
         assert_eq!(message.text, expected);
         let lines: Vec<_> =
             message.panel.unwrap().controls.iter().filter_map(|control| control.line).collect();
-        assert_eq!(lines, [2, 4, 4, 6]);
+        assert_eq!(lines, [2, 4, 4, 4, 6]);
         assert_eq!(
             Vec::from_iter(message.warnings),
             [
@@ -252,6 +277,24 @@ mod tests {
                 "unsupported_input"
             ]
         );
+    }
+
+    #[test]
+    fn the_text_of_a_confirmation_becomes_markdown() {
+        let names = Imported::from([(SlackId::User("U1".into()), "ann".into())]);
+        for (kind, text, shown) in
+            [("mrkdwn", "*all*\nof <@U1>", "**all**\nof @ann"), ("plain_text", "*all*", "\\*all*")]
+        {
+            let mut asking = button("Drop");
+            asking["confirm"] = json!({ "text": { "type": kind, "text": text } });
+            let payload = json!({ "blocks": [{ "type": "actions", "elements": [asking] }] });
+            let control = BotMessage::of(&payload, &names, true).panel.unwrap().controls.remove(0);
+            assert_eq!(control.confirm.unwrap().text.trim_end(), shown);
+            assert_eq!(
+                BotMessage::of(&payload, &Imported::new(), true).unknown.is_empty(),
+                kind == "plain_text"
+            );
+        }
     }
 
     #[test]

@@ -29,8 +29,12 @@ fn style_of(object: &Value) -> Option<Style> {
     Style::deserialize(&object["style"]).ok()
 }
 
-/// The control for `element` of the block `group`, if that is a button, or a static menu with options.
-pub(super) fn control_of(element: &Value, group: &str) -> Option<Control> {
+/// The control for `element` of the block `group`, if that is a button, or a static menu with options. `markdown` converts a text object.
+pub(super) fn control_of(
+    element: &Value,
+    group: &str,
+    markdown: impl FnOnce(&Value) -> String,
+) -> Option<Control> {
     let grouped = list(&element["option_groups"]).flat_map(|group| list(&group["options"]));
     let options = list(&element["options"]).chain(grouped);
     let options: Vec<_> = options
@@ -50,7 +54,7 @@ pub(super) fn control_of(element: &Value, group: &str) -> Option<Control> {
     let confirm =
         element.get("confirm").filter(|asked| asked.is_object()).map(|asked| Confirmation {
             title: label_of(&asked["title"]),
-            text: label_of(&asked["text"]),
+            text: markdown(&asked["text"]),
             yes: label_of(&asked["confirm"]),
             no: label_of(&asked["deny"]),
             style: style_of(asked),
@@ -61,6 +65,7 @@ pub(super) fn control_of(element: &Value, group: &str) -> Option<Control> {
         label,
         value: string(value).into(),
         options,
+        url: string(&element["url"]).into(),
         style: style_of(element),
         confirm,
         line: None,

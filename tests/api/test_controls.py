@@ -61,6 +61,26 @@ class Controls(unittest.TestCase):
         for controls in [[SHIP] * 101, [SHIP | {"label": "x" * 151}], [SHIP | {"label": "a\nb"}], [SHIP | {"value": "x" * 2000}] * 17, "yes"]:
             self.assertEqual(bot.refusal(server, "POST", "rooms/plans/messages", json.dumps({"text": "a", "controls": controls}), JSON)[0], 400)
 
+    def test_a_click_has_the_choices_of_the_menus_and_a_refusal_says_why(self):
+        cluster = self.cluster(1)
+        [server], bot, ann = cluster.servers, Bot(cluster, "ci"), self.person(cluster, "ann")
+        ann.ask("CREATE", room_id="plans")
+        ann.ask("INVITE", room_id="plans", content={"user": "ci"})
+        link = {"id": "log", "label": "Log", "url": "https://ci.example/7"}
+        index = bot.offer(server, "plans", "Ship?", [SHIP, link, *(DELAY | {"id": name, "value": "1h"} for name in ["chosen", "initial", "unknown"])])
+        self.assertIn("· [Log](https://ci.example/7) ·", bot.texts(server, "plans")[-1])
+        self.assertRaisesRegex(AssertionError, "NOT_FOUND", click, ann, "plans", index, "log", "")
+        self.assertRaisesRegex(AssertionError, "begins with https", bot.offer, server, "plans", "a", [link | {"url": "javascript:a"}])
+
+        events = self.enterContext(closing(bot.follow(server, None)))
+        content = {"kind": "click", "index": index, "id": "ship", "value": "4.2", "menus": [{"id": "chosen", "value": "1d"}, {"id": "unknown", "value": "1y"}]}
+        self.assertRaisesRegex(AssertionError, "may still act on your choice", ann.ask, "COMMAND", room_id="plans", content=content)
+        self.assertEqual({menu["control"]: menu["value"] for menu in bot.answer_click(server, events)["menus"]}, {"chosen": "1d", "initial": "1h", "unknown": None})
+        ann.ask("INVITE", room_id="plans", content={"user": "ci", "remove": True})
+        self.assertRaisesRegex(AssertionError, "the bot ci is no longer in this room", click, ann, "plans", index, "ship", "4.2")
+        ann.ask("ROOM", room_id="plans", content={"archived": True})
+        self.assertRaisesRegex(AssertionError, "NOT_ALLOWED.*archived", click, ann, "plans", index, "ship", "4.2")
+
     def test_controls_survive_a_restart_a_backup_and_an_export(self):
         cluster = self.cluster(1)
         [server], bot = cluster.servers, Bot(cluster, "ci")

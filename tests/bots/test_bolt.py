@@ -112,6 +112,27 @@ class Bolt(TeamCase):
         until("the message is deleted", lambda: not bot.texts(self.servers[0], "door"))
         self.assertEqual(mika.command_replies, ["green Tea 🍵"])
 
+    def test_a_bot_learns_who_has_invited_and_what_the_menus_show(self):
+        bot, mika, inviters, states = self.bot("waiter"), self.mika("cafe", server=self.servers[2]), {}, []
+        app, label = App(client=self.slack(bot)), {"type": "plain_text", "text": "Tea", "emoji": True}
+        app.event("member_joined_channel")(lambda event: inviters.update({event["user"]: event.get("inviter")}))
+        app.action("order")(lambda ack, body: states.append(body["state"]["values"]) or ack())
+        app.event("message")(lambda: None)
+        self.connect(app, bot)
+        mika.ask("INVITE", room_id="cafe", content={"user": "waiter"})
+        self.slack(self.bot("walker")).conversations_join(channel="cafe")
+        until("both have joined", lambda: len(inviters) == 2)
+        self.assertEqual(inviters, {"URT0WAITER": "URT0MIKAZ0", "URT0WALKER": None})
+
+        option = {"text": label, "value": "pot"}
+        menus = [{"type": "static_select", "action_id": name, "options": [option]} for name in ["size", "refill"]]
+        app.client.chat_postMessage(channel="cafe", text="Tea?", blocks=[{"type": "actions", "block_id": "b", "elements": [*menus, {"type": "button", "action_id": "order", "text": label}]}])
+        mika.heard()
+        index = bot.ask(self.servers[2], "GET", "rooms/cafe/messages")[1]["messages"][-1]["id"]
+        click(mika, "cafe", index, "order", "", "b", [{"id": "size", "group": "b", "value": "pot"}])
+        wanted = {name: {"type": "static_select", "selected_option": chosen} for name, chosen in [("size", option), ("refill", None)]}
+        self.assertEqual(until("the click has come", lambda: states), [{"b": wanted}])
+
     def test_no_mention_is_missed_when_the_server_of_the_bot_is_killed(self):
         bot, seen = self.bot("listener"), {}
         app = App(client=self.slack(bot))

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from slack_sdk.errors import SlackApiError
 
-from tests.bots.team import CHAT, TeamCase, error_of
+from tests.bots.team import CHAT, PASSWORD, TeamCase, error_of
 from tests.harness import exports
-from tests.harness.servers import ROOT, until
+from tests.harness.servers import ROOT, Client, until
 
 
 def texts(pages):
@@ -123,6 +123,23 @@ class WebApi(TeamCase):
         blocks = [{"type": "actions", "elements": [{"type": "button", "text": {"type": "plain_text", "text": "Go"}}]}]
         self.assertEqual(slack.chat_postEphemeral(channel=channel, user=said["user"], text="psst", blocks=blocks)["warning"], "unavailable_button")
         until("it has come", lambda: mika.heard() and mika.command_replies == ["psst\n[Go: button not available]"])
+
+    def test_an_ephemeral_message_is_only_for_a_member(self):
+        slack, mika = self.slack(self.bot("whisperer")), self.mika("nook")
+        self.cluster.add_user("absent", PASSWORD)
+        self.enterContext(Client(self.servers[0], "online", self.bot("online").token, ()))
+        for user in ["URT0ABSENT", "URT0ONLINE"]:
+            self.assertRaisesRegex(SlackApiError, "user_not_in_channel.*not a member of this room", slack.chat_postEphemeral, channel="nook", user=user, text="a")
+        mika.ask("INVITE", room_id="nook", content={"user": "absent"})
+        self.assertEqual(slack.chat_postEphemeral(channel="nook", user="URT0ABSENT", text="a")["warning"], "user_not_connected")
+
+    def test_a_bot_can_be_the_first_in_the_lobby(self):
+        slack = self.slack(self.bot("pioneer"))
+        self.assertTrue(slack.conversations_join(channel="#lobby")["channel"]["is_member"])
+        slack.conversations_leave(channel="#lobby")
+        until("the lobby is gone", lambda: error_of(slack.conversations_info, channel="#lobby") == "channel_not_found")
+        slack.chat_postMessage(channel="#lobby", text="first")
+        self.assertEqual(texts(slack.conversations_history(channel="#lobby")), ["first"])
 
     def test_a_quotation_is_a_shared_message_within_the_rights_of_the_bot(self):
         slack, mika = self.slack(self.bot("reader")), self.mika("desk")

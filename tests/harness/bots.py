@@ -84,10 +84,10 @@ class Bot:
         return events_of(answer)
 
 
-def click(client, room, index, control, value, group=""):
+def click(client, room, index, control, value, group="", menus=()):
     """Raises the refusal of a click, except that a slow machine has made the bot's answer late."""
     try:
-        client.ask("COMMAND", room_id=room, content={"kind": "click", "index": index, "id": control, "group": group, "value": value})
+        client.ask("COMMAND", room_id=room, content={"kind": "click", "index": index, "id": control, "group": group, "value": value, "menus": menus})
     except AssertionError as refusal:
         if "has not answered in time" not in str(refusal):
             raise

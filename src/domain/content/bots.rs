@@ -124,7 +124,7 @@ pub(crate) enum Happening {
     /// The entries up to here are no longer stored.
     Gap,
     /// This user has become a member.
-    Joined(String),
+    Joined { user: String, inviter: Option<String> },
 }
 
 /// DELIVERED. With an index: the account's bot has handled the events up to there. Without one: this session delivers them from now on.
@@ -188,6 +188,9 @@ pub(crate) enum CommandStep {
         /// For a click. The text is then the value.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         control: Option<Box<Control>>,
+        /// For a click: see [`Panel::menus_at`](super::controls::Panel::menus_at).
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        menus: Vec<Control>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         servers: Option<Vec<NodeId>>,
     },

@@ -14,15 +14,17 @@ use crate::domain::{ChatText, Content, Index, Kind, Message};
 /// The most controls of a message, and the most options of a menu.
 pub(crate) const CONTROLS_MAX: usize = 100;
 const OPTIONS_MAX: usize = 100;
-/// The longest label, id, value and question, in characters.
+/// The longest label, id, value, address and text of a confirmation, in characters.
 const LABEL_CHARS_MAX: usize = 150;
 const ID_CHARS_MAX: usize = 255;
 const VALUE_CHARS_MAX: usize = 2000;
-const QUESTION_CHARS_MAX: usize = 300;
+const URL_CHARS_MAX: usize = 3000;
+// Slack allows 300 characters, which can grow when they become Markdown.
+const QUESTION_CHARS_MAX: usize = 1000;
 /// The most bytes of a panel as JSON. That is half of what an EDIT may have.
 pub(crate) const PANEL_BYTES_MAX: usize = 32 * 1024;
 
-/// A button, or a menu if it has options. All its texts are plain.
+/// A button, a menu if it has options, or a link if it has an address. Labels are plain text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Control {
@@ -37,6 +39,8 @@ pub(crate) struct Control {
     pub(crate) value: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) options: Vec<MenuOption>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) url: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) style: Option<Style>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -64,6 +68,7 @@ pub(crate) enum Style {
 #[serde(default)]
 pub(crate) struct Confirmation {
     pub(crate) title: String,
+    /// Markdown.
     pub(crate) text: String,
     /// The labels of the two answers.
     pub(crate) yes: String,
@@ -84,6 +89,14 @@ impl Control {
         }
         fits("the id of a control", &self.id, 1, ID_CHARS_MAX)?;
         fits("the group of a control", &self.group, 0, ID_CHARS_MAX)?;
+        fits("a url", &self.url, 0, URL_CHARS_MAX)?;
+        let is_link =
+            ["https://", "http://", "mailto:"].iter().any(|start| self.url.starts_with(start));
+        if !(self.url.is_empty() || is_link && self.options.is_empty()) {
+            return Err(
+                "only a button has a url, which begins with https://, http:// or mailto:".into()
+            );
+        }
         let options = self.options.iter().map(|option| (&option.label, &option.value));
         for (label, value) in options.chain([(&self.label, &self.value)]) {
             fits("a label", label, 1, LABEL_CHARS_MAX)?;
@@ -136,12 +149,27 @@ impl Panel {
         self.controls.iter().try_for_each(Control::check)
     }
 
+    /// Each menu with only the option that the person saw at `click`, or without options if none was chosen.
+    pub(crate) fn menus_at(&self, click: &Click) -> Vec<Control> {
+        let menus = self.controls.iter().filter(|control| !control.options.is_empty());
+        let narrowed = menus.cloned().map(|mut menu| {
+            let mut choices =
+                [&click.choice].into_iter().chain(click.menus.iter().take(CONTROLS_MAX));
+            let value = choices
+                .find(|choice| choice.names(&menu))
+                .map_or(&menu.value, |choice| &choice.value);
+            menu.options.retain(|option| option.value == *value);
+            menu
+        });
+        narrowed.collect()
+    }
+
     /// The control that `click` means, and the stored value. The result for a menu has only the chosen option.
-    pub(crate) fn clicked(self, click: &Click) -> Option<(Control, String)> {
+    pub(crate) fn clicked(self, click: &Choice) -> Option<(Control, String)> {
         let mut named = self
             .controls
             .into_iter()
-            .filter(|control| control.id == click.id && control.group == click.group);
+            .filter(|control| click.names(control) && control.url.is_empty());
         named.find_map(|mut control| {
             let is_menu = !control.options.is_empty();
             control.options.retain(|option| option.value == click.value);
@@ -205,17 +233,33 @@ pub(crate) struct Revision {
     pub(crate) panel: Option<Box<Panel>>,
 }
 
-/// Names a control as the person has seen it. So a click never triggers a value that an edit has put there since.
+/// The use of a button or a menu.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Click {
     /// The index of the message.
     pub(crate) index: Index,
+    #[serde(flatten)]
+    pub(crate) choice: Choice,
+    /// What the menus of the message show. A menu that is not listed shows its initial option.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) menus: Vec<Choice>,
+}
+
+/// Names a control as the person has seen it. So a click never triggers a value that an edit has put there since.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Choice {
     pub(crate) id: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) group: String,
     /// That of the button, or of the chosen option.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) value: String,
+}
+
+impl Choice {
+    fn names(&self, control: &Control) -> bool {
+        control.id == self.id && control.group == self.group
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::bot::Bot;
 use super::call::{Call, must_be_single};
 use super::messages::content;
 use super::{Answer, ApiError};
@@ -60,6 +61,20 @@ impl Reply {
         });
         Ok([step].into_iter().chain(chat).collect())
     }
+
+    /// Sends those requests.
+    pub(super) fn send(&self, bot: &mut Bot, id: &str) -> Result<(), ApiError> {
+        for request in self.requests(id)? {
+            let is_private = request.kind() == Kind::Command;
+            bot.ask(request).map_err(|error| match error.code() {
+                "NOT_FOUND" if is_private => {
+                    ApiError::new("NOT_FOUND", "the person is not a member of this room")
+                }
+                _ => error,
+            })?;
+        }
+        Ok(())
+    }
 }
 
 pub(super) fn reply(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
@@ -68,6 +83,6 @@ pub(super) fn reply(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     must_be_single(&media_type)?;
     let is_json = media_type == "application/json";
     let reply = bot.client.seats.parse(&body, |body| Reply::parse(body, is_json))?;
-    reply.requests(id)?.into_iter().try_for_each(|request| bot.ask(request).map(drop))?;
+    reply.send(&mut bot, id)?;
     Ok(Response::empty().into())
 }

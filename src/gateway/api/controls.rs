@@ -5,13 +5,11 @@ use serde_json::{Value, json};
 
 use super::ApiError;
 use crate::domain::content::controls::{Control, Panel};
-use crate::slack_text::{Imported, of_webhook};
+use crate::slack_text::{Imported, label_element, of_webhook};
 
 /// The labels of `controls` as one line of Markdown, which mentions nobody.
 fn labels_of<'a>(controls: impl Iterator<Item = &'a Control>) -> String {
-    let labels: Vec<_> = controls
-        .map(|control| json!({ "type": "plain_text", "text": control.as_text() }))
-        .collect();
+    let labels: Vec<_> = controls.map(|control| label_element(control, "")).collect();
     of_webhook(&json!({ "blocks": [{ "type": "context", "elements": labels }] }), &Imported::new())
         .0
 }

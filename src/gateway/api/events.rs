@@ -58,7 +58,7 @@ fn meaning(Event { index, room_id: room, what }: &Event) -> (&'static str, Value
         Happening::Posted(msg, details) => return ("message", view::message(msg, Some(details))),
         Happening::Changed(msg, details) => (msg, details),
         Happening::Deleted(id) => return ("delete", json!({ "id": id, "room": room })),
-        Happening::Joined(user) => return ("member", json!({ "room": room, "user": user })),
+        Happening::Joined { user, .. } => return ("member", json!({ "room": room, "user": user })),
         Happening::Gap => {
             let room = Some(room).filter(|room| partners(room).is_none());
             return ("gap", json!({ "room": room, "until": index }));
@@ -130,7 +130,7 @@ impl Stream<'_> {
         let page =
             feed.read(&EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
         let mut text = page.map(|page| self.events_of(page)).unwrap_or_default();
-        for Command { id, text: words, control } in feed.take_commands() {
+        for Command { id, text: words, control, menus } in feed.take_commands() {
             let Some(Invocation { user, trigger, room_id, .. }) = Invocation::parse(&id) else {
                 continue;
             };
@@ -144,6 +144,13 @@ impl Stream<'_> {
                 ),
                 _ => continue,
             };
+            if !menus.is_empty() {
+                let choices = menus.iter().map(|menu| {
+                    let value = menu.options.first().map(|option| &option.value);
+                    json!({ "control": menu.id, "group": menu.group, "value": value })
+                });
+                data["menus"] = choices.collect();
+            }
             (data["id"], data["sender"], data["room"]) = (json!(id), user.into(), room_id.into());
             text += &event(name, &data, &self.positions);
         }

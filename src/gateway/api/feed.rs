@@ -29,6 +29,7 @@ pub(super) struct Command {
     pub(super) id: String,
     pub(super) text: String,
     pub(super) control: Option<Box<Control>>,
+    pub(super) menus: Vec<Control>,
 }
 
 /// What the server has sent without being asked.
@@ -55,8 +56,10 @@ impl Pending {
             Kind::Chat | Kind::Update | Kind::Delete | Kind::Topic => self.has_events = true,
             Kind::Events if msg.message_id.is_empty() => self.has_events = true,
             Kind::Command if self.commands.len() < COMMANDS_MAX => {
-                if let Ok(CommandStep::Invoked { id, text, control, .. }) = msg.content.parse() {
-                    self.commands.push(Command { id, text, control });
+                if let Ok(CommandStep::Invoked { id, text, control, menus, .. }) =
+                    msg.content.parse()
+                {
+                    self.commands.push(Command { id, text, control, menus });
                 }
             }
             Kind::Kick if msg.content.parse().is_ok_and(|kick: Kick| *kick.user == self.user) => {

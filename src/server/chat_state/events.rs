@@ -90,10 +90,14 @@ impl<'a> Overview<'a> {
                 && page.rooms.contains_key(&join.room_id)
                 && self.0.rooms.member(&join.user, &join.room_id).is_some()
         });
+        let is_known = |inviter: &String| self.0.rights().may_know_user(reader, inviter);
         page.events.extend(wanted.map(|join| Event {
             index: join.index,
             room_id: join.room_id.clone(),
-            what: Happening::Joined(join.user.clone()),
+            what: Happening::Joined {
+                user: join.user.clone(),
+                inviter: join.inviter.clone().filter(is_known),
+            },
         }));
         page.events.sort_by_key(|event| event.index);
     }

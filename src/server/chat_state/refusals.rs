@@ -15,7 +15,7 @@ impl Denial {
     );
     pub(super) const NO_MODERATOR: Self =
         Self::Forbidden("only the room's moderators may do this; ask one of them, or an admin");
-    pub(super) const ARCHIVED: Self = Self::ForbiddenBecause((
+    pub(crate) const ARCHIVED: Self = Self::ForbiddenBecause((
         Cause::Archived,
         "this room is archived; a moderator or an admin can restore it",
     ));

@@ -165,7 +165,9 @@ impl Chat {
             self.messages.values().filter(|it| it.root == Some(number)).count().into();
         if message.has_button() {
             whole["button"] = text["text"].clone();
-            ways.push((Way::Click, must_if(self.is_told(who, place)), Value::Null));
+            if !self.is_archived(place) {
+                ways.push((Way::Click, must_if(self.is_told(who, place)), Value::Null));
+            }
         }
         ways.push((Way::History, Promise::Must, whole));
         ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));

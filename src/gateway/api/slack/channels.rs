@@ -12,9 +12,12 @@ use crate::domain::content::membership::Listing;
 use crate::domain::content::{ListedRoom, RoomList, Topic, TopicChange};
 use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::{Kind, Message};
-use crate::gateway::api::bot::content_of;
+use crate::gateway::api::ApiError;
+use crate::gateway::api::bot::{Bot, content_of};
 use crate::slack_text::with_names;
 
+/// The room in which the page and the terminal begin. A new chat lacks it until a person or a bot joins it or posts there.
+pub(super) const LOBBY: &str = "lobby";
 /// The most partners of a conversation. With the bot, a group has 50 members.
 const PARTNERS_MAX: usize = 49;
 
@@ -80,6 +83,21 @@ impl Method<'_, '_> {
         }
     }
 
+    /// Does `work` while the bot's session is in `room`. Entering makes the room if there is none.
+    pub(super) fn inside<T>(
+        &mut self,
+        room: &str,
+        work: impl FnOnce(&mut Bot) -> Result<T, ApiError>,
+    ) -> Result<T, ApiError> {
+        let request = |kind| Message::of(kind, "").in_room(room);
+        self.bot.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
+        let outcome = work(&mut self.bot);
+        if self.bot.ask(request(Kind::LeaveRoom)).is_err() {
+            self.bot.client.log_out();
+        }
+        outcome
+    }
+
     /// The room in the argument `channel`, which exists and is no conversation of two.
     pub(super) fn channel(&mut self) -> Outcome<ListedRoom> {
         let room_id = self.room("channel")?;
@@ -103,14 +121,9 @@ pub(super) fn info(method: &mut Method) -> Outcome<Value> {
 
 pub(super) fn set_topic(method: &mut Method) -> Outcome<Value> {
     let (room, text) = (method.channel()?.room_id, method.message("topic", false)?.text);
-    let request = |kind| Message::of(kind, "").in_room(&room);
+    let request = Message::of(Kind::Topic, "").in_room(&room).with_content(&TopicChange { text });
     // Only a session that is in the room may set its topic.
-    method.bot.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
-    let outcome = method.bot.ask(request(Kind::Topic).with_content(&TopicChange { text }));
-    if method.bot.ask(request(Kind::LeaveRoom)).is_err() {
-        method.bot.client.log_out();
-    }
-    outcome?;
+    method.inside(&room, |bot| bot.ask(request))?;
     info(method)
 }
 

@@ -3,14 +3,16 @@
 use serde_json::{Value, json};
 
 use super::Method;
+use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::ids::ts;
-use crate::domain::content::bots::{CommandStep, Invocation, Moment, Trigger};
+use crate::domain::content::bots::{Invocation, Moment, Trigger};
 use crate::domain::content::controls::{Revision, with_panel};
 use crate::domain::content::{React, Update};
 use crate::domain::emoji::as_reaction;
 use crate::domain::{Cause, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
+use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
 use crate::slack_text::bot_message::BotMessage;
 use crate::slack_text::emoji;
@@ -65,11 +67,13 @@ impl Method<'_, '_> {
         let root =
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
-        let index = self.bot.say(
-            room,
-            &with_panel(&content(&message.text, thread, files), message.panel.as_deref()),
-            None,
-        );
+        let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
+        let index = match self.bot.say(room, &said, None) {
+            Err(error) if error.code() == "NOT_FOUND" && room == LOBBY => {
+                self.inside(room, |bot| bot.say(room, &said, None)).map_err(|_| error)
+            }
+            index => index,
+        };
         index.map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
     }
 
@@ -94,13 +98,13 @@ pub(super) fn post_ephemeral(method: &mut Method) -> Outcome<Value> {
     method.bot.outline(room_id)?;
     let user = &method.person(&method.args.required("user")?)?.name;
     let id = Invocation { user, trigger: Trigger::Unasked, room_id, unique: &new_id() }.id();
-    let reply = CommandStep::Reply { id, text, replaces: false };
-    match method.bot.ask(Message::of(Kind::Command, "").with_content(&reply)) {
+    let reply = Reply { text, ..Reply::default() };
+    match reply.send(&mut method.bot, &id) {
         // Slack does not promise the delivery either.
         Err(error) if error.code() == "UNKNOWN_USER" => {
             _ = method.warnings.insert("user_not_connected".into());
         }
-        answer => _ = answer.map_err(Failure::naming("NOT_FOUND", "user_not_in_channel"))?,
+        answer => answer.map_err(Failure::naming("NOT_FOUND", "user_not_in_channel"))?,
     }
     Ok(
         json!({ "message_ts": ts(Moment(jiff::Timestamp::now().as_millisecond().unsigned_abs(), 0)) }),

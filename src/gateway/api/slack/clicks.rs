@@ -16,14 +16,25 @@ fn plain(label: &str) -> Value {
     json!({ "type": "plain_text", "text": with_names(label), "emoji": true })
 }
 
-/// The entry of `actions`, and the `state`.
-fn action_of(control: &Control, now_ms: u64) -> (Value, Value) {
+fn selected_option(menu: &Control) -> Option<Value> {
+    menu.options
+        .first()
+        .map(|option| json!({ "text": plain(&option.label), "value": option.value }))
+}
+
+fn state_of(menus: &[Control]) -> Value {
     let mut values = json!({});
+    for menu in menus {
+        values[&menu.group][&menu.id] =
+            json!({ "type": "static_select", "selected_option": selected_option(menu) });
+    }
+    json!({ "values": values })
+}
+
+/// The entry of `actions`.
+fn action_of(control: &Control, now_ms: u64) -> Value {
     let mut action = json!({ "action_id": control.id, "block_id": control.group, "action_ts": ts(Moment(now_ms, 0)) });
-    if let Some(option) = control.options.first() {
-        let chosen = json!({ "text": plain(&option.label), "value": option.value });
-        values[&control.group][&control.id] =
-            json!({ "type": "static_select", "selected_option": chosen });
+    if let Some(chosen) = selected_option(control) {
         (action["type"], action["selected_option"]) = ("static_select".into(), chosen);
         action["placeholder"] = plain(&control.label);
     } else {
@@ -35,7 +46,7 @@ fn action_of(control: &Control, now_ms: u64) -> (Value, Value) {
             action["style"] = json!(style);
         }
     }
-    (action, json!({ "values": values }))
+    action
 }
 
 impl Ids<'_> {
@@ -44,7 +55,7 @@ impl Ids<'_> {
         &self,
         feed: &mut Feed,
         used: Invocation,
-        (index, control): (Index, &Control),
+        (index, control, menus): (Index, &Control, &[Control]),
         ticket: &str,
     ) -> Outcome<Option<Value>> {
         let (Invocation { user, room_id, .. }, after) = (used, index.saturating_sub(1));
@@ -63,8 +74,7 @@ impl Ids<'_> {
             return Ok(None);
         };
         let (message, channel) = (self.message(msg, details), self.channel(room_id));
-        let (action, state) =
-            action_of(control, jiff::Timestamp::now().as_millisecond().unsigned_abs());
+        let action = action_of(control, jiff::Timestamp::now().as_millisecond().unsigned_abs());
         let mut container = json!({ "type": "message", "message_ts": message["ts"], "channel_id": channel, "is_ephemeral": false });
         if let Some(root) = message.get("thread_ts") {
             container["thread_ts"] = root.clone();
@@ -85,7 +95,7 @@ impl Ids<'_> {
                 "container": container,
                 "message": message,
                 "actions": [action],
-                "state": state,
+                "state": state_of(menus),
                 "response_url": format!("{}/api/slack/response/{ticket}", self.base),
                 "trigger_id": used.id(),
             },

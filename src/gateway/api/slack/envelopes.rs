@@ -28,8 +28,8 @@ impl Ids<'_> {
         rooms: &BTreeMap<String, RoomKind>,
         now_ms: u64,
     ) -> Envelopes {
-        if let Happening::Joined(user) = &happened.what {
-            return self.joined(happened, user, rooms, now_ms);
+        if let Happening::Joined { user, inviter } = &happened.what {
+            return self.joined(happened, (user, inviter.as_deref()), rooms, now_ms);
         }
         let (Happening::Posted(msg, details) | Happening::Changed(msg, details)) = &happened.what
         else {
@@ -78,13 +78,13 @@ impl Ids<'_> {
     fn joined(
         &self,
         happened: &Event,
-        user: &str,
+        (user, inviter): (&str, Option<&str>),
         rooms: &BTreeMap<String, RoomKind>,
         now_ms: u64,
     ) -> Envelopes {
         let (index, user, channel) =
             (happened.index, self.user(user), self.channel(&happened.room_id));
-        let event = json!({
+        let mut event = json!({
             "type": "member_joined_channel",
             "user": user,
             "channel": channel,
@@ -92,6 +92,9 @@ impl Ids<'_> {
             "team": TEAM,
             "event_ts": ts(Moment(now_ms, 0)),
         });
+        if let Some(inviter) = inviter {
+            event["inviter"] = self.user(inviter).into();
+        }
         // One entry can bring several members.
         let id = format!("Ev{index}X{channel}X{user}");
         Envelopes {

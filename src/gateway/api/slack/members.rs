@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::{Method, channels, users};
 use crate::domain::content::Follow;
@@ -21,7 +22,16 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
 }
 
 pub(super) fn join(method: &mut Method) -> Outcome<Value> {
-    let room = method.channel()?;
+    let follow = |room_id: &str| {
+        Message::of(Kind::Follow, "").in_room(room_id).with_content(&Follow::default())
+    };
+    let room = match method.channel() {
+        Err(failure) if failure.word == "channel_not_found" && method.room("channel")? == LOBBY => {
+            method.inside(LOBBY, |bot| bot.ask(follow(LOBBY))).map_err(|_| failure)?;
+            return channels::info(method);
+        }
+        room => room?,
+    };
     if room.as_admin {
         return Err(Failure::new(
             "method_not_supported_for_channel_type",
@@ -31,9 +41,7 @@ pub(super) fn join(method: &mut Method) -> Outcome<Value> {
     if room.followed {
         method.warnings.insert("already_in_channel".into());
     } else {
-        method.bot.ask(
-            Message::of(Kind::Follow, "").in_room(room.room_id).with_content(&Follow::default()),
-        )?;
+        method.bot.ask(follow(&room.room_id))?;
     }
     channels::info(method)
 }

@@ -38,11 +38,8 @@ fn reply(method: &mut Method, id: &str) -> Outcome<Value> {
     // The response to a click replaces the message by default, but never with words that are meant for one person.
     let by_default = clicked.is_some() && (public || method.args.text("response_type").is_none());
     let replaces = !deletes && method.args.flag("replace_original").unwrap_or(by_default);
-    let send = |method: &mut Method, reply: Reply| {
-        reply.requests(id)?.into_iter().try_for_each(|request| method.bot.ask(request).map(drop))
-    };
     if let Some(index) = clicked.filter(|_| replaces) {
-        send(method, Reply::default())?;
+        Reply::default().send(&mut method.bot, id)?;
         return chat::replace(method, room_id, index).map(|()| json!({}));
     }
     let message = method.message("text", public)?;
@@ -53,7 +50,7 @@ fn reply(method: &mut Method, id: &str) -> Outcome<Value> {
     let replaces = clicked.is_none() && (replaces || deletes);
     let is_posted = public && clicked.is_some();
     let text = if is_posted { String::new() } else { message.text.clone() };
-    send(method, Reply { text, public, replaces, panel: message.panel.clone() })?;
+    Reply { text, public, replaces, panel: message.panel.clone() }.send(&mut method.bot, id)?;
     if is_posted && !message.text.trim().is_empty() {
         method.say(room_id, &message, &[])?;
     }

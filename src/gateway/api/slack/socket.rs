@@ -186,14 +186,14 @@ impl Socket<'_, '_> {
     }
 
     fn pass_commands(&mut self) -> Outcome<()> {
-        for Command { id, text, control } in self.feed.take_commands() {
+        for Command { id, text, control, menus } in self.feed.take_commands() {
             let Some(used) = Invocation::parse(&id) else { continue };
             let ticket =
                 ticket::issue(&self.ids.own, &self.token, &id, now_s() + RESPONSE_TICKET_S);
             let envelope = match (used.trigger, control) {
                 (Trigger::Command(name), _) => Some(self.ids.command(used, (name, &text), &ticket)),
                 (Trigger::Click(index), Some(control)) => {
-                    self.ids.click(&mut self.feed, used, (index, &control), &ticket)?
+                    self.ids.click(&mut self.feed, used, (index, &control, &menus), &ticket)?
                 }
                 _ => None,
             };

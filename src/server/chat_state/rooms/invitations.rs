@@ -126,6 +126,9 @@ impl RoomEditor<'_> {
     pub(crate) fn tell_invited(&mut self, user: &str, room_id: &str, entry: &Message) {
         let was_listed = self.marks.follows(user, room_id);
         self.enter(user, room_id);
+        if entry.sender_id != user && self.people.has_account(&entry.sender_id) {
+            self.rooms.joins.note_inviter(self.now.index, room_id, user, &entry.sender_id);
+        }
         if !was_listed && self.marks.follows(user, room_id) {
             let (room_id, reason) = (room_id.into(), Reason::Invitation);
             let mut marks = self.edit_marks();

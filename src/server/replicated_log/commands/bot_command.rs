@@ -6,7 +6,7 @@ use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, must_have_account
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::bots::{COMMAND_BYTES_MAX, CommandStep, Invocation, Trigger};
 use crate::domain::content::controls::Click;
-use crate::domain::ids::conversation;
+use crate::domain::ids::{conversation, partners};
 use crate::domain::mentions::exact;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
@@ -37,7 +37,7 @@ pub(super) const HANDLER: Handler = Handler {
             CommandStep::Click(clicked) => click(engine, core, request, clicked),
             CommandStep::Reply { id, text, replaces } => {
                 let used =
-                    check_reply(&engine.storage, request, id, *replaces || !text.is_empty())?;
+                    check_reply(&engine.storage, core, request, id, *replaces || !text.is_empty())?;
                 if is_reachable(&engine.storage, core, request.user, used) {
                     Relay { engine, core, step: request.step, bot: request.user }.begin(asked);
                 } else if !text.is_empty() {
@@ -76,7 +76,8 @@ fn run(
     let is_reader = rights.is_notified(bot, &msg.room_id);
     let room_id = &if is_reader { msg.room_id.clone() } else { conversation(user, bot) };
     let text = exact::without_marks(text).unwrap_or_else(|| text.into());
-    let order = Order { trigger: Trigger::Command(name), room_id, text, control: None };
+    let order =
+        Order { trigger: Trigger::Command(name), room_id, text, control: None, menus: Vec::new() };
     Relay { engine, core, step, bot }.invoke(request, order)
 }
 
@@ -97,30 +98,44 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
             .and_then(|said| Ok(said.zip(messages.details(room_id, index)?.panel)))
     };
     let stored = may_read.then(read).transpose().map_err(|_| engine.wait_as_current(request))?;
-    let found =
-        stored.flatten().and_then(|(said, panel)| Some((said.sender_id, panel.clicked(click)?)));
-    let Some((bot, (control, text))) = found else {
+    let found = stored.flatten().and_then(|(said, panel)| {
+        Some((said.sender_id, panel.menus_at(click), panel.clicked(&click.choice)?))
+    });
+    let Some((bot, menus, (control, text))) = found else {
         return Err(RequestError::NotFound { message_id, target: index.to_string() }.into());
     };
     let storage = &engine.storage;
+    // A reader who may not write can click, but an archived room is closed to everybody.
+    if storage.rights().check_writing(session, user, room_id) == Err(Denial::ARCHIVED) {
+        return Err(Denial::ARCHIVED.of(msg).into());
+    }
     // A later owner of the name must not get the click. Only its home knows whether an account is a bot.
     let is_sender = |account: &Account| {
         account.since < index && (account.is_bot() || storage.sites.is_elsewhere(&bot))
     };
-    if !(storage.account(&bot).is_some_and(is_sender)
-        && storage.rights().is_notified(&bot, room_id))
-    {
-        let reason = format!("{bot} is not a bot that may read this room");
+    let has_bot = storage.account(&bot).is_some_and(is_sender);
+    if !(has_bot && storage.rights().is_notified(&bot, room_id)) {
+        let reason = if has_bot {
+            format!("the bot {bot} is no longer in this room")
+        } else {
+            "the sender of this message is not an active bot".into()
+        };
         return Err(RequestError::ChangeRefused { message_id, reason, later: false }.into());
     }
-    let order =
-        Order { trigger: Trigger::Click(index), room_id, text, control: Some(control.into()) };
+    let order = Order {
+        trigger: Trigger::Click(index),
+        room_id,
+        text,
+        control: Some(control.into()),
+        menus,
+    };
     Relay { engine, core, step, bot: &bot }.invoke(request, order)
 }
 
 /// The invocation `id`, if the sender may reply to it. A reply that `is_shown` needs more rights than an acknowledgement.
 fn check_reply<'a>(
     storage: &ReplicatedStorage,
+    core: &Core,
     request: Request,
     id: &'a str,
     is_shown: bool,
@@ -139,7 +154,18 @@ fn check_reply<'a>(
     let used = used.ok_or_else(|| Denial::Forbidden("this bot has no such command").of(msg))?;
     if is_shown && !matches!(used.trigger, Trigger::Command(_)) {
         rights.check_writing(session, bot, used.room_id).map_err(|denial| denial.of(msg))?;
-        if !(rights.is_reader(used.user, used.room_id) && rights.may_know_user(bot, used.user)) {
+        let is_there = used.trigger != Trigger::Unasked
+            || partners(used.room_id).is_some()
+            || rights.members(used.room_id).contains(used.user)
+            || core
+                .presence
+                .sessions_of(used.user)
+                .iter()
+                .any(|session| core.presence.is_in(session, used.room_id));
+        if !(is_there
+            && rights.is_reader(used.user, used.room_id)
+            && rights.may_know_user(bot, used.user))
+        {
             let (message_id, target) = (msg.message_id.clone(), used.user.into());
             return Err(RequestError::NotFound { message_id, target }.into());
         }

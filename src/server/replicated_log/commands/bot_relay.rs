@@ -51,8 +51,12 @@ impl Waiter {
 impl WaitingCommands {
     /// Refuses the commands whose time is over.
     pub(crate) fn expire(&mut self, server: &NodeId, step: &Step) {
-        for (_, waiter) in self.by_id.extract_if(.., |_, waiter| waiter.deadline <= step.now) {
-            waiter.refuse(server, "has not answered in time, but may still run the command", step);
+        for (id, waiter) in self.by_id.extract_if(.., |_, waiter| waiter.deadline <= step.now) {
+            let work = match Invocation::parse(&id).map(|used| used.trigger) {
+                Some(Trigger::Click(_)) => "act on your choice",
+                _ => "run the command",
+            };
+            waiter.refuse(server, &format!("has not answered in time, but may still {work}"), step);
         }
     }
 }
@@ -63,6 +67,7 @@ pub(super) struct Order<'a> {
     pub(super) room_id: &'a str,
     pub(super) text: String,
     pub(super) control: Option<Box<Control>>,
+    pub(super) menus: Vec<Control>,
 }
 
 /// Passes the steps of the commands of `bot` on, which is the sender of each step.
@@ -76,7 +81,7 @@ pub(in crate::server::replicated_log) struct Relay<'a, 's> {
 impl Relay<'_, '_> {
     /// Sends `order` to the bot, and lets `request` wait for the first reply.
     pub(super) fn invoke(&mut self, request: Request, order: Order) -> Handled {
-        let (Request { conn, user, msg, .. }, Order { trigger, room_id, text, control }) =
+        let (Request { conn, user, msg, .. }, Order { trigger, room_id, text, control, menus }) =
             (request, order);
         let (waiting, message_id) = (&mut self.engine.services.commands, msg.message_id.clone());
         if waiting.by_id.values().filter(|waiter| waiter.conn == conn).count() >= WAITING_MAX {
@@ -90,7 +95,7 @@ impl Relay<'_, '_> {
         waiting
             .by_id
             .insert(id.clone(), Waiter { conn, message_id, bot: self.bot.into(), deadline });
-        self.begin(CommandStep::Invoked { id, text, control, servers: None });
+        self.begin(CommandStep::Invoked { id, text, control, menus, servers: None });
         Ok(())
     }
 
@@ -153,18 +158,23 @@ impl Relay<'_, '_> {
         let (core, listeners, step) = (&*self.core, &self.engine.listeners, self.step);
         let conns_of = |user: &str| core.conns_of(core.presence.sessions_of(user));
         match content {
-            CommandStep::Invoked { id, text, control, mut servers } => {
+            CommandStep::Invoked { id, text, control, menus, mut servers } => {
                 let conns = conns_of(self.bot).into_iter();
                 if let Some(conn) =
                     conns.filter(|conn| listeners.accepts(*conn, Kind::Command)).max()
                 {
-                    let notice =
-                        self.message(&CommandStep::Invoked { id, text, control, servers: None });
+                    let notice = self.message(&CommandStep::Invoked {
+                        id,
+                        text,
+                        control,
+                        menus,
+                        servers: None,
+                    });
                     listeners.send([conn], &notice, step);
                 } else if let Some(next) = servers.as_mut().and_then(Vec::pop) {
                     step.cm.send_to_node(
                         &next,
-                        &self.message(&CommandStep::Invoked { id, text, control, servers }),
+                        &self.message(&CommandStep::Invoked { id, text, control, menus, servers }),
                     );
                 } else {
                     self.begin(CommandStep::Unheard { id });
