@@ -76,7 +76,7 @@ export class Inbox {
     this.unread = unread;
     this.#hasMore = page.hasMore && unread.length === page.found.length;
     version += 1;
-    for (const item of unread) if (item.reason === "invitation") chat.roster?.enter(item.room_id).invited(item.ms);
+    for (const item of unread) if (item.reason === "invitation") chat.roster?.enter(item.room_id).noteEvent(item.ms);
     this.#tell(page.found);
     changed();
   }

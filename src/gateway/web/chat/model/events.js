@@ -104,14 +104,23 @@ function onDeleted({ room, name, id, seq }) {
   recount(RECOUNT_MS);
 }
 
-function onChanged({ what, name, room, content }) {
+// The servers count a new topic as a message, also for its author. The page shows it in the room's head, and gets its line only with the history.
+function onTopic(known, name, text, at) {
+  known.topic = text;
+  const isSeen = name === known.me || chat.sees(known);
+  if (!isSeen || !at || known.unread > 0 || known.staysUnread || known.isCatchingUp) return;
+  known.noteEvent(at);
+  if (known.markRead()) chat.reading.keepMarker(known);
+}
+
+function onChanged({ what, name, room, content, at }) {
   const known = chat.rooms.get(room);
   if (what === "AWAY") {
     for (const { members, away } of chat.rooms.values()) {
       if (content.text && members.has(name)) away.set(name, content.text);
       else away.delete(name);
     }
-  } else if (what === "TOPIC" && known) known.topic = content.text;
+  } else if (what === "TOPIC" && known) onTopic(known, name, content.text, at);
   else if (what === "READ") known?.readTo(content.until);
   else if (what === "KICK" && known) {
     known.members.delete(content.user);

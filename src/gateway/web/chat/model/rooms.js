@@ -169,8 +169,8 @@ export class Room {
     return this.isConversation && this.notify === "all";
   }
 
-  // The user was invited at the time `at`. Reading the room covers that, too.
-  invited(at) {
+  // The user was invited at the time `at`, or the topic was set. Reading the room covers that, too.
+  noteEvent(at) {
     this.#latest = Math.max(this.#latest, at);
   }
 

@@ -252,13 +252,13 @@ export class Session {
     if (event) this.#tell(request.kind, event);
   }
 
-  #onChange({ type: what, sender_id: name, room_id: room = "", content = {}, position }) {
+  #onChange({ type: what, sender_id: name, room_id: room = "", content = {}, position, timestamp: at }) {
     this.#rooms.get(room)?.movedTo(position);
     if (what === "RENAME" && name === this.name) this.name = content.name;
     const isOut = what === "KICK" && content.user === this.name;
     if (isOut && this.#rooms.delete(room)) this.unsent.release(room);
     if (isOut) this.#flush();
-    this.#tell("changed", { what, name, room, content });
+    this.#tell("changed", { what, name, room, content, at });
     if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
   }
 
