@@ -3,7 +3,7 @@
 from tests.browser.test_catching_up import expect_list, post
 from tests.browser.test_parts import agree
 from tests.browser.test_search import say_all
-from tests.harness.browser import PASSWORD, Case
+from tests.harness.browser import ENTER, PASSWORD, Case
 from tests.harness.servers import Client
 
 REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
@@ -74,6 +74,33 @@ class Reading(TwoRooms):
         expect_list(page, *texts[21:41])
         page.click("#side .part-head .quiet")
         expect_list(page, *texts[41:])
+
+    def test_the_own_change_of_the_topic_is_not_unread(self):
+        page = self.log_in()
+        page.click("#rooms a[href='#plans']")
+        page.say("hello")
+        # Without new counts, the page cannot notice the unread line while the room is open.
+        page.js(HOLD, '"ROOMS"')
+        page.type("#field", "/topic launch" + ENTER)
+        page.wait_for("#topic", "launch")
+        page.click("#rooms a[href='#lobby']")
+        self.expect_counts(0, 0)
+
+    def test_a_message_that_was_written_offline_stays_in_view(self):
+        page, server = self.log_in(), self.servers.servers[0]
+        page.say("hello")
+        page.wait_until_installed()
+        page.go("about:blank")
+        for _ in range(8):
+            post(self.bob, "lobby", REPORT)
+        server.kill()
+        page.go(self.servers.url() + "#lobby")
+        page.type("#field", "from the train" + ENTER)
+        page.wait_for("[data-state=sending]", "from the train")
+        server.start()
+        page.wait_for("[data-state=safe]", "from the train")
+        page.wait_for(".message", "Report")
+        page.until("the end is shown", lambda: page.js("return document.querySelector('#scroller').scrollTop") == 0)
 
     def test_messages_of_one_millisecond_are_listed_and_marked_together(self):
         say_all(self.bob, [f"alarm {number}" for number in range(59)], "plans")

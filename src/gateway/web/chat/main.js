@@ -25,7 +25,7 @@ import { showPins } from "./lists/pins.js";
 import { placeAt, showPlace } from "./lists/places.js";
 import { closeList } from "./lists/side_panel.js";
 import { openNextUnread } from "./lists/unread.js";
-import { showBotReply } from "./messages/bot_commands.js";
+import { clearBotReplies, showBotReply } from "./messages/bot_commands.js";
 import { startCall } from "./messages/calls.js";
 import { timers } from "./messages/timers.js";
 import { startsTyping } from "./messages/typing.js";
@@ -141,7 +141,7 @@ function stop(goesOn) {
   titles.clear();
   for (const known of [people, roomNames, shownNames]) known.forget();
   forgetHome();
-  $("bot-replies").replaceChildren();
+  clearBotReplies();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
   haltUploads();

@@ -2,42 +2,96 @@
 
 import { labelOf } from "../model/directory.js";
 import { nameOf } from "../model/people.js";
-import { ask, chat } from "../model/state.js";
+import { ask, changed, chat } from "../model/state.js";
+import { say, visiblePanel, warn } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
-import { $, element } from "../widgets/dom.js";
+import { $, element, place } from "../widgets/dom.js";
 import { showWords } from "./words.js";
 
 const CARDS_MAX = 100;
 
-/** @param {string} label @param {string} className @returns {HTMLElement} the body of a new card, which stays until the user closes it */
-function addCard(label, className) {
-  const [list, body] = [$("bot-replies"), element("div", { className: "body", dir: "auto" })];
-  const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close", onclick: () => card.remove() }, "×");
-  const card = element("div", { className }, close, element("small", {}, label), body);
-  list.append(card);
-  if (list.children.length > CARDS_MAX) list.firstElementChild?.remove();
-  requestAnimationFrame(() => list.scrollTo(0, card.offsetTop - list.offsetTop));
+/**
+ * @typedef {object} Card
+ * @property {HTMLElement} node
+ * @property {string} view where it is shown: the id of a room, or a list such as "/side"
+ * @property {string} key the bot and the id of a reply, or the line of a failed command
+ * @property {boolean} [isOld] whether the user has gone on since it was shown, so that the next card replaces it
+ */
+
+/** @type {Card[]} */
+let cards = [];
+/** The view in which the user has last used each command, or has clicked in each message. @type {Map<string, string>} */
+const origins = new Map();
+
+/** @returns {string} */
+function presentView() {
+  const panel = $("bot-replies").parentElement?.id;
+  return panel === "talk" || panel === "thread" ? (chat.present?.id ?? "") : `/${panel}`;
+}
+
+/** Shows the cards of the present view, in a panel that nothing covers. */
+export function drawBotReplies() {
+  const [list, panel] = [$("bot-replies"), visiblePanel()];
+  const [isMoved, former] = [panel && panel !== list.parentElement, list.lastElementChild];
+  if (isMoved) panel?.insertBefore(list, panel.querySelector(":scope > .typing"));
+  const nodes = cards.filter(({ view }) => view === presentView()).map(({ node }) => node);
+  place(list, nodes);
+  const last = nodes.at(-1);
+  if (last && (isMoved || last !== former)) list.scrollTo(0, last.offsetTop - list.offsetTop);
+}
+
+export function clearBotReplies() {
+  cards = [];
+  origins.clear();
+  $("bot-replies").replaceChildren();
+}
+
+/** @param {(card: Card) => unknown} isMeant */
+function removeCards(isMeant) {
+  cards = cards.filter((card) => !isMeant(card));
+  changed();
+}
+
+/** @param {{view: string, key: string}} card @param {string} label @param {string} [className] @returns {HTMLElement} the body of the new card */
+function addCard({ view, key }, label, className = "") {
+  const body = element("div", { className: "body", dir: "auto" });
+  const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close" }, "×");
+  const node = element("div", { className }, close, element("small", {}, label), body);
+  close.onclick = () => removeCards((card) => card.node === node);
+  removeCards((card) => card.isOld && card.view === view);
+  cards = [...cards, { node, view, key }].slice(-CARDS_MAX);
   return body;
+}
+
+/** The user sends something that a bot may answer. @param {string} [trigger] the name of a command, or "=" and the index of a clicked message */
+export function expectReply(trigger) {
+  for (const card of cards) card.isOld ||= card.node.isConnected;
+  if (trigger) origins.set(trigger, presentView());
 }
 
 /** @param {string} name @param {string} text @param {import("./composer.js").Composer} composer gets the command back if it fails */
 export function runCommand(name, text, composer) {
-  const [room, line] = [chat.present, `/${name} ${text}`.trimEnd()];
-  for (const card of $("bot-replies").querySelectorAll(".failed")) if (card.lastElementChild?.textContent === line) card.remove();
+  const [room, view, line] = [chat.present, presentView(), `/${name} ${text}`.trimEnd()];
+  removeCards(({ key }) => key === line);
+  expectReply(name);
   ask("COMMAND", { kind: "run", name, text }, room?.id).catch((/** @type {{reason: string}} */ { reason }) => {
-    addCard(`No answer: ${reason.replace(/\.$/, "")}.`, "failed").textContent = line;
-    if (chat.present === room && composer.isIdle) composer.append(line);
+    if (!chat.session) return;
+    addCard({ view, key: line }, `No answer: ${reason.replace(/\.$/, "")}.`, "failed").textContent = line;
+    if (chat.present !== room) warn(`/${name} got no answer.`);
+    else if (composer.isIdle) composer.append(line);
   });
 }
 
 /** @param {{name: string, content: {id?: string, text?: string, replaces?: boolean}}} reply whose id is a user, a command, a room and more, with dots between them */
 export function showBotReply({ name, content: { id = "", text, replaces } }) {
-  const [[, command = "", room = ""], key] = [id.split("."), `${name} ${id}`];
-  if (replaces) for (const body of $("bot-replies").querySelectorAll("div")) if (body.dataset.reply === key) body.parentElement?.remove();
+  const [[, trigger = "", room = ""], key] = [id.split("."), `${name} ${id}`];
+  if (replaces) removeCards((card) => card.key === key);
   if (!text || !chat.session) return;
-  const where = room.includes("+") ? "to you" : `in ${isolated(labelOf(room))}`;
-  const does = command.startsWith("=") ? `writes ${where}` : `answers /${command}`;
-  const body = addCard(`${isolated(nameOf(name))} ${does}. Only you see this, and it is not stored.`, "");
-  body.dataset.reply = key;
-  showWords(body, text, chat.session.name, text.length);
+  const [bot, isCommand, isDirect] = [isolated(nameOf(name)), !trigger.startsWith("="), room.includes("+")];
+  // A click can come from a list. The id of a command has a conversation in the place of a room that the bot may not read.
+  const origin = isCommand && !isDirect ? undefined : origins.get(trigger);
+  const view = origin ?? (chat.rooms.has(room) ? room : presentView());
+  const does = isCommand ? `answers /${trigger}` : `writes ${isDirect ? "to you" : `in ${isolated(labelOf(room))}`}`;
+  showWords(addCard({ view, key }, `${bot} ${does}. Only you see this, and it is not stored.`), text, chat.session.name, text.length);
+  if (view !== presentView()) say(`${bot} has a private reply for you in ${isolated(chat.rooms.get(view)?.title ?? "the list in which you clicked")}.`);
 }

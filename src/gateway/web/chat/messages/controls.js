@@ -1,8 +1,12 @@
 // The buttons and menus of a bot's message. They take the place of the lines that have their labels.
 
-import { ask } from "../model/state.js";
+import { ask, chat } from "../model/state.js";
+import { warn } from "../shell/notice.js";
+import { labelledLink } from "../text/formatted.js";
+import { urlOf } from "../text/links.js";
 import { confirmed } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
+import { expectReply } from "./bot_commands.js";
 import { showWords } from "./words.js";
 
 /**
@@ -12,33 +16,36 @@ import { showWords } from "./words.js";
  * @property {string} label
  * @property {string} [value]
  * @property {{label: string, value: string}[]} [options]
+ * @property {string} [url]
  * @property {string} [style]
- * @property {{title: string, text: string, yes: string, no: string, style?: string}} [confirm]
+ * @property {Confirmation} [confirm]
  * @property {number} [line]
- * @typedef {{room: string, index: number, me: string}} Place
+ * @typedef {{title: string, text: string, yes: string, no: string, style?: string}} Confirmation
+ * @typedef {{control: Control, node: HTMLElement}} Drawn
  */
 
-/** Sends one click, and says in `status` why it has failed. @param {Control} control @param {string | undefined} value @param {Place} place @param {HTMLElement} status */
-async function send({ id, group, confirm }, value, { room, index }, status) {
-  const question = confirm && `${confirm.title}\n${confirm.text}`.trim();
-  if (confirm && !(await confirmed(question || "Are you sure?", confirm.yes || "Yes", confirm.no || "Cancel", confirm.style ?? "primary"))) return false;
-  status.textContent = "";
-  return ask("COMMAND", { kind: "click", index, id, group, value }, room).then(() => true, (/** @type {{code: string, reason: string}} */ { code, reason }) => {
-    status.textContent = code === "NOT_FOUND" ? "This action is no longer available." : `No answer: ${reason.replace(/\.$/, "")}.`;
-    return false;
-  });
+const OUTDATED = "Nothing was sent, because the message has changed meanwhile. Look at it again.";
+
+/** Equal for a control that an edit has at most moved. @param {Control} control */
+const keyOf = (control) => JSON.stringify({ ...control, line: undefined });
+
+/** @param {Confirmation} confirmation @param {string} me */
+function isAgreed({ title, text, yes, no, style = "primary" }, me) {
+  const [heading, body] = [title || "Are you sure?", element("div", { className: "body", dir: "auto" })];
+  showWords(body, text, me, text.length);
+  return confirmed(`${heading} ${body.textContent}`, yes || "Yes", no || "Cancel", style, [element("h2", { dir: "auto" }, heading), body]);
 }
 
-/** @param {Control} control @param {(value?: string) => Promise<boolean>} choose */
+/** Its first option is the label, which clears the choice. @param {Control} control @param {(value: string) => Promise<boolean>} choose */
 function menuOf({ label, value, options = [] }, choose) {
-  const items = options.map((option) => element("option", {}, option.label));
-  const menu = element("select", { ariaLabel: label }, element("option", { disabled: true }, label), ...items);
+  const items = options.map((option) => element("option", { value: option.value }, option.label));
+  const menu = element("select", { ariaLabel: label }, element("option", { value: "" }, label), ...items);
   let [sent, isBrowsing, timer] = [options.findIndex((option) => option.value === value) + 1, false, 0];
   menu.selectedIndex = sent;
   const commit = async () => {
-    const chosen = menu.selectedIndex;
-    if (chosen !== sent && (await choose(options[chosen - 1]?.value))) sent = chosen;
-    menu.selectedIndex = sent;
+    const former = sent;
+    sent = menu.selectedIndex;
+    if (sent > 0 && sent !== former && !(await choose(menu.value))) menu.selectedIndex = sent = former;
   };
   // Arrow keys and letters change a closed menu at each step. Only Enter sends such a choice.
   const browse = (/** @type {KeyboardEvent} */ { key }) => {
@@ -56,47 +63,99 @@ function menuOf({ label, value, options = [] }, choose) {
   menu.onkeypress = browse;
   menu.onchange = () => isBrowsing || commit();
   menu.onblur = () => {
-    if (!menu.ariaBusy) menu.selectedIndex = sent;
+    menu.selectedIndex = sent;
   };
   return menu;
 }
 
-/** @param {Control[]} controls @param {Place} place */
-function rowOf(controls, place) {
-  const status = element("small", { role: "status" });
-  const nodes = controls.map((control) => {
+/** The controls of one message. A control that an edit leaves unchanged keeps its element, and so its choice and its pending click. */
+export class Controls {
+  /** @type {Drawn[]} */
+  #drawn = [];
+  #status = element("small", { role: "status" });
+
+  /** @param {{room: string, index: number, me: string}} place */
+  constructor(place) {
+    this.place = place;
+  }
+
+  /** Fills `body` with `words` and `controls`. @param {HTMLElement} body @param {string} words @param {Control[]} controls @param {number} length */
+  show(body, words, controls, length) {
+    const [lines, former] = [words.split("\n"), this.#drawn];
+    const focused = former.find(({ node }) => node === document.activeElement);
+    const unused = new Map(former.map(({ control, node }) => [keyOf(control), node]));
+    this.#drawn = controls.map((control) => {
+      const node = unused.get(keyOf(control)) ?? this.#build(control);
+      unused.delete(keyOf(control));
+      node.toggleAttribute("disabled", !control.url && chat.rooms.get(this.place.room)?.isArchived === true);
+      return { control, node };
+    });
+    const lineOf = (/** @type {Control} */ { line = lines.length }) => Math.min(line, lines.length);
+    let [next, left] = [0, length];
+    body.classList.remove("large");
+    body.replaceChildren();
+    for (const line of [...new Set([...controls.map(lineOf), lines.length])].sort((a, b) => a - b)) {
+      const [text, row] = [lines.slice(next, line).join("\n"), this.#drawn.filter(({ control }) => lineOf(control) === line)];
+      if (text.trim()) showWords(body.appendChild(element("div")), text, this.place.me, left);
+      [next, left] = [line + 1, left - text.length];
+      // A control is not shown without the words that it belongs to.
+      if (left < 0) break;
+      if (row.length > 0) body.append(element("div", { className: "controls" }, ...row.map(({ node }) => node)));
+    }
+    if (focused) this.#focus(focused);
+  }
+
+  /** Focuses a control, or the one that has replaced it. @param {Drawn} drawn */
+  #focus({ control: { id, group }, node }) {
+    const present = node.isConnected ? node : this.#drawn.find(({ control }) => control.id === id && control.group === group)?.node;
+    present?.focus({ preventScroll: true });
+  }
+
+  /** @param {Control} control @returns {HTMLElement} */
+  #build(control) {
+    const [url, className] = [control.url && urlOf(control.url), control.style ?? ""];
+    if (control.url) return url ? Object.assign(labelledLink(url, [control.label]), { className }) : element("span", {}, control.label);
     /** @type {(value?: string) => Promise<boolean>} */
     const choose = async (value) => {
-      if (node.ariaBusy) return false;
       node.ariaBusy = "true";
-      const isSent = await send(control, value, place, status);
+      const stands = await this.#send({ control, node }, value);
       node.ariaBusy = null;
-      return isSent;
+      return stands;
     };
-    // A double click counts once.
-    const onclick = (/** @type {MouseEvent} */ { detail }) => detail > 1 || choose(control.value);
-    const node = control.options ? menuOf(control, choose) : element("button", { type: "button", className: control.style ?? "", onclick }, control.label);
-    node.name = JSON.stringify([control.group, control.id]);
+    /** A double click counts once. @type {(event: MouseEvent) => unknown} */
+    const onclick = ({ detail }) => detail > 1 || node.ariaBusy || choose(control.value);
+    const node = control.options ? menuOf(control, choose) : element("button", { type: "button", className, onclick }, control.label);
     return node;
-  });
-  return element("div", { className: "controls" }, ...nodes, status);
-}
-
-/** Fills `body` with `words` and `controls`. @param {HTMLElement} body @param {string} words @param {Control[]} controls @param {Place} place @param {number} length */
-export function showWithControls(body, words, controls, place, length) {
-  const [lines, focused] = [words.split("\n"), body.querySelector(".controls :focus")?.getAttribute("name")];
-  const lineOf = (/** @type {Control} */ { line = lines.length }) => Math.min(line, lines.length);
-  let [next, left] = [0, length];
-  body.classList.remove("large");
-  body.replaceChildren();
-  for (const line of [...new Set([...controls.map(lineOf), lines.length])].sort((a, b) => a - b)) {
-    const [text, row] = [lines.slice(next, line).join("\n"), controls.filter((control) => lineOf(control) === line)];
-    if (text.trim()) showWords(body.appendChild(element("div")), text, place.me, left);
-    [next, left] = [line + 1, left - text.length];
-    // A control is not shown without the words that it belongs to.
-    if (left < 0) break;
-    if (row.length > 0) body.append(rowOf(row, place));
   }
-  const same = [...body.querySelectorAll(".controls [name]")].find((node) => node.getAttribute("name") === focused);
-  if (same instanceof HTMLElement) same.focus({ preventScroll: true });
+
+  /** Sends one click, or says why not. @param {Drawn} drawn @param {string} [value] @returns {Promise<boolean>} whether a menu keeps the choice */
+  async #send(drawn, value) {
+    const [{ control: { id, group, confirm }, node }, { room, index, me }] = [drawn, this.place];
+    if (confirm) {
+      const isWanted = await isAgreed(confirm, me);
+      this.#focus(drawn);
+      if (!isWanted) return false;
+    }
+    if (!node.isConnected) {
+      warn(OUTDATED);
+      return false;
+    }
+    const menus = this.#drawn.flatMap(({ control, node: menu }) => (menu instanceof HTMLSelectElement ? [{ id: control.id, group: control.group, value: menu.value }] : []));
+    this.#report(node, "");
+    expectReply(`=${index}`);
+    return ask("COMMAND", { kind: "click", index, id, group, value, menus }, room).then(() => true, (/** @type {{code: string, reason: string}} */ { code, reason }) => {
+      const sentence = `No answer: ${reason.replace(/\.$/, "")}.`;
+      if (code === "NOT_FOUND") warn(OUTDATED);
+      else if (node.isConnected) this.#report(node, sentence);
+      else warn(sentence);
+      // Many bots never answer a menu, and read its choice from the click on a button.
+      return code === "CHANGE_REFUSED";
+    });
+  }
+
+  /** Shows `text` in the row of `node`. @param {HTMLElement} node @param {string} text */
+  #report({ parentElement: row }, text) {
+    if (this.#status.parentElement !== row) row?.append(this.#status);
+    this.#status.textContent = text;
+  }
 }

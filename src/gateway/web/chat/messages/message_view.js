@@ -5,12 +5,13 @@ import { cardOf, home } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
 import { actionOf, commentOf, hasTag, namesOf, wordsOf } from "./commands.js";
-import { showWithControls } from "./controls.js";
+import { Controls } from "./controls.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
+import { chat } from "../model/state.js";
 import { knowledgeFor, markWords, showWords } from "./words.js";
 import { counted, isolated } from "../text/text.js";
 import { clockTime, fullTime } from "../text/times.js";
@@ -30,6 +31,12 @@ function listed(names, most) {
   return names.length > most ? `${shown} and ${names.length - most} more` : shown;
 }
 
+/** Whether the text only stands for the `files`. Slack's API writes "file" for each one without a title. */
+function lacksComment({ sender, text }, files) {
+  const words = wordsOf(text);
+  return words === namesOf(files) || (people.accounts.get(sender)?.bot === true && words === files.map(() => "file").join(", "));
+}
+
 // A message that has waited this long for a site says so. It may stand under a later day, or under the head of another one.
 const LATE_MS = 60_000;
 
@@ -40,6 +47,7 @@ export class MessageView {
   #found;
   #cards = new Cards();
   #chips = new Map();
+  #controls;
 
   /**
    * @param {object} message as in rooms.js @param {import("../model/rooms.js").Room} room @param {object} hooks see timeline.js
@@ -86,7 +94,8 @@ export class MessageView {
     const { text, at, seq } = this.message;
     if (this.#differs("links", text, text && hasTag(text, "quote") && seq, home.hasStamps)) this.#cards.read(text ?? "", this.room.id, seq);
     const controls = JSON.stringify(this.room.detailsOf(seq)?.controls);
-    if (this.#differs("body", text, controls, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
+    const isClosed = controls && chat.rooms.get(this.room.id)?.isArchived;
+    if (this.#differs("body", text, controls, isClosed, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
     this.#cards.dress(this.body);
   }
 
@@ -114,7 +123,8 @@ export class MessageView {
     }
     const words = this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text);
     const [controls, hadFocus] = [room.detailsOf(message.seq)?.controls, body.querySelector(".controls :focus")];
-    if (controls) showWithControls(body, words, controls, { room: room.id, index: message.seq, me: room.me }, this.#length);
+    this.#controls = controls && (this.#controls ?? new Controls({ room: room.id, index: message.seq, me: room.me }));
+    if (controls) this.#controls.show(body, words, controls, this.#length);
     else showWords(body, words, room.me, this.#length);
     if (hadFocus && !body.contains(document.activeElement)) node.focus({ preventScroll: true });
     markWords(body, this.#found);
@@ -137,7 +147,7 @@ export class MessageView {
     const files = isThere && details.files;
     if (files) this.files ??= filesView(files);
     const named = files || message.files;
-    this.body.hidden = Boolean(named) && !this.#cards.quotation && wordsOf(message.text) === namesOf(named);
+    this.body.hidden = Boolean(named) && !this.#cards.quotation && lacksComment(message, named);
     const parts = [
       files && this.files,
       message.files && this.#uploads(state),

@@ -1,5 +1,6 @@
 // What the user does with messages: sends, edits and deletes them, and reacts to them.
 
+import { expectReply } from "./bot_commands.js";
 import { callIn } from "./calls.js";
 import { remindOf } from "./timers.js";
 import { mark, markUnread, pin } from "./marking.js";
@@ -27,6 +28,7 @@ export function send(room, text, { root, isInRoom, uploads = [], reference } = {
     warn("Too many messages wait for a server. Wait a moment.");
     return false;
   }
+  expectReply();
   withEmoji(text).then((words) => {
     if (session !== chat.session) return;
     const said = withQuote(reference, uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words);

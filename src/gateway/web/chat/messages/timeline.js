@@ -57,7 +57,7 @@ export class Timeline {
     list.addEventListener("pointermove", (event) => event.pointerType !== "touch" && !this.#tools.isInUse && this.#activate(event.target));
     list.addEventListener("focusin", (event) => this.#activate(event.target));
     list.addEventListener("click", ({ target, pointerType }) => {
-      const view = !target.closest("a, button, [data-person]") && getSelection().type !== "Range" && this.#views.get(target.closest(".message"));
+      const view = !target.closest("a, button, select, audio, video, [data-person]") && getSelection().type !== "Range" && this.#views.get(target.closest(".message"));
       if (view && (pointerType === "touch" || matchMedia("(hover: none)").matches)) this.#tools.showMenu(view);
     });
   }

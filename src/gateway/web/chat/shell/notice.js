@@ -19,9 +19,12 @@ function show(className, parts, ms) {
 
 // Keeps the notice below the header of what the user sees: the room, or what has taken its place. Call it for each frame.
 export function placeNotice() {
-  const panel = ["talk", "side", "search", "thread"].map($).find((node) => !isCovered(node));
+  const panel = visiblePanel();
   if (panel && panel !== $("notice").parentNode) panel.firstElementChild.after($("notice"));
 }
+
+/** The first panel that nothing covers. There is none behind a dialog. */
+export const visiblePanel = () => ["talk", "side", "search", "thread"].map($).find((node) => !isCovered(node));
 
 export const clearNotice = () => show("", []);
 // Good news, for a moment.

@@ -1,6 +1,7 @@
 // Shows the state of the chat. `changed` in state.js calls this once per frame.
 
 import { drawList, mainList } from "../lists/side_panel.js";
+import { drawBotReplies } from "../messages/bot_commands.js";
 import { drawCard } from "./card.js";
 import { drawFaces } from "../widgets/faces.js";
 import { home, statusOf, teamName } from "../model/home.js";
@@ -88,14 +89,26 @@ export function clearView() {
   for (const name of ["placeholder", "aria-label"]) $("field").removeAttribute(name);
 }
 
+/** The open room, if the user has written there before its history came. @type {import("../model/rooms.js").Room | undefined} */
+let writtenIn;
+
+/** The history opens a room at its first unread message. A user who has written offline stays with that text instead. @param {import("../model/rooms.js").Room} room */
+function followOwnMessage(room) {
+  const hasWritten = !jump.excerpt && (room === writtenIn || (room.isCatchingUp && timeline.hooks.unsent(room).some(({ failure }) => !failure)));
+  writtenIn = hasWritten && room.isCatchingUp ? room : undefined;
+  if (hasWritten && !room.isCatchingUp) timeline.toEnd();
+}
+
 /** @param {string} inboxBadge */
 export function refresh(inboxBadge) {
   const { present, roster, reading } = chat;
   jump.merge();
+  drawBotReplies();
   threadPanel.draw();
   const shown = present.copy ?? present;
   if (!jump.excerpt && timeline.room !== shown) timeline.show(shown);
   timeline.draw();
+  followOwnMessage(present);
   if (isLooking(present) && present.markRead()) reading.keepMarker(present);
   const { sorted } = roster;
   showRooms(sorted, present);

@@ -99,7 +99,7 @@ const holding = (tag, properties, nodes) => element(tag, properties, ...joined(n
 const link = (url, properties, nodes) => holding("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", ...properties }, nodes);
 
 /** A label that looks like another address gets the real host beside it, because few people read a title. @param {URL} url @param {Child[]} label */
-function labelledLink(url, label) {
+export function labelledLink(url, label) {
   const made = link(url, { title: url.href, dir: "auto" }, label);
   const host = url.host || url.pathname;
   const shown = made.textContent.normalize("NFKC");

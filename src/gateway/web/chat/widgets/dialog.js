@@ -69,11 +69,12 @@ export const button = (text, onclick, className = "plain") => element("button", 
  * @param {string} verb The text of the button that agrees.
  * @param {string} [refusal] The text of the other button.
  * @param {string} [style] The class of the button that agrees.
+ * @param {Child[]} [parts] What is shown in the place of the plain question.
  * @returns {Promise<boolean>}
  */
-export function confirmed(question, verb, refusal = "Cancel", style = "danger") {
+export function confirmed(question, verb, refusal = "Cancel", style = "danger", parts = [element("p", {}, question)]) {
   const answers = element("div", { className: "buttons" }, button(refusal, () => dialog.close()), button(verb, () => dialog.close("yes"), style));
-  const dialog = openDialog("question", question, element("div", {}, element("p", {}, question), answers));
+  const dialog = openDialog("question", question, element("div", {}, ...parts, answers));
   dialog.role = "alertdialog";
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes")));
 }
