@@ -35,14 +35,17 @@
   on("click", () => {
     isDeliberate &&= lastKey !== " ";
   });
+  // Another tab can read this, while the page stays hidden. A later answer, such as the inbox, may repeat an earlier burst.
+  function noteHeard({ data }) {
+    for (const [text] of String(data).matchAll(/last of \w+/g)) localStorage.setItem(text, "heard");
+  }
   const { send } = WebSocket.prototype;
   const sockets = new WeakSet();
   WebSocket.prototype.send = function (data) {
     const [, type] = /"type":"(CHAT|REACT|EDIT|DELETE|PIN|TOPIC|INVITE)"/.exec(data) ?? [];
     if (type && !isDeliberate) faults.push(`posted: typing has sent ${type}`);
     checkMarker(data);
-    // Another tab can read this, while the page stays hidden.
-    if (!sockets.has(this)) this.addEventListener("message", (event) => /last of \w+/.test(event.data) && localStorage.setItem("heard", /last of \w+/.exec(event.data)));
+    if (!sockets.has(this)) this.addEventListener("message", noteHeard);
     sockets.add(this);
     send.call(this, data);
   };

@@ -124,9 +124,11 @@ class User:
         if room not in self.rooms:
             return
         self.page.switch(self.other_tab)
-        self.send_burst(room, burst)
-        until("the hidden tab has the messages", lambda: self.page.js("return localStorage.heard") == f"last of {burst}")
-        self.page.switch(tab)
+        try:
+            self.send_burst(room, burst)
+            until(f"the hidden tab has the messages, after {self.steps}", lambda: self.page.js("return localStorage[arguments[0]]", f"last of {burst}"))
+        finally:
+            self.page.switch(tab)
         self.page.js("return observer.expectUnread(...arguments)", room, f"0 of {burst}")
 
     def open_long_inbox(self):
