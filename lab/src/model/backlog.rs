@@ -56,14 +56,29 @@ impl Backlog {
         self.replay(self.done.iter().filter(|it| it.site == next.site).chain([next])).0
     }
 
+    /// The chat after `next`, without the deletions at other sites. A site that grants a right during a cut cannot know of them.
+    pub(super) fn without_distant_deletions(&self, next: &Attempt) -> Chat {
+        let is_known =
+            |done: &&Attempt| done.site == next.site || !matches!(done.deed, Deed::Delete(..));
+        self.replay(self.done.iter().filter(is_known).chain([next])).0
+    }
+
     /// Whether `next` has the same result, however many of the deeds that its site may lack come before it.
     pub(super) fn commutes_with(&self, next: &Attempt) -> bool {
         // The home of a room has made each acknowledged change of it, and decides about its messages.
         let is_for_home = next.verdict == Verdict::Refused
             && next.deed.new_message().is_some()
             && next.deed.place(&self.agreed).is_some_and(|it| self.agreed.rooms.contains_key(it));
-        let (known, mut unknown): (Vec<_>, Vec<_>) =
-            self.done.iter().partition(|it| it.site == next.site || is_for_home);
+        // Each account is ordered by itself, so a room's home may learn of changes to two accounts in either order.
+        let may_be_overtaken = |done: &Attempt| {
+            done.deed.changes_account()
+                && next.deed.changes_account()
+                && done.deed.whom() != next.deed.whom()
+        };
+        let (known, mut unknown): (Vec<_>, Vec<_>) = self
+            .done
+            .iter()
+            .partition(|done| done.site == next.site && !may_be_overtaken(done) || is_for_home);
         unknown.extend(self.waiting.iter().map(|it| &it.0));
         let after = |count: usize| {
             self.replay(

@@ -200,6 +200,7 @@ impl Player {
         }
         let ticket = self.clients.send(who, request);
         self.judge.allow(&self.backlog.with_all(&attempt));
+        self.judge.allow(&self.backlog.without_distant_deletions(&attempt));
         self.judge.allow_people(&self.backlog.at_its_site(&attempt));
         if let Some(answer) = self.clients.poll(&ticket, HASTE)? {
             return self.conclude(attempt, &answer, true);

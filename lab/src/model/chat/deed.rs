@@ -57,6 +57,10 @@ pub(crate) enum Deed {
 }
 
 impl Deed {
+    pub(crate) fn changes_account(&self) -> bool {
+        matches!(self, Self::SetRole(..) | Self::Disable(..) | Self::Erase(_))
+    }
+
     /// The earlier message that it is about.
     pub(crate) fn target(&self) -> Option<Number> {
         use Deed::{Delete, Edit, Pin, React, Reply, Save};
