@@ -44,6 +44,7 @@ impl Overview<'_> {
         let is_keyed = is_0_4 && KeyedId::parse(&entry.message_id).is_some();
         match change {
             C::Chat => self.chat_uses(version, entry),
+            C::Edit(_) | C::Delete(_) if is_0_7 && is_site => true,
             C::Edit(edit) => {
                 is_keyed
                     || is_0_4 && state.marks.changes_mentions(&state.people, edit)

@@ -17,7 +17,7 @@
 //!
 //! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
 //! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations),
-//! and the first refused [mail](super::mail), replaced address or forgotten password. At a site, it precedes the first change of a home and the first dropped room.
+//! and the first refused [mail](super::mail), replaced address or forgotten password. At a site, it precedes the first deletion, edit, change of a home or dropped room.
 //! It also precedes an edit whose mention may be mailed, and the erasure of one among several reactions under a name.
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};

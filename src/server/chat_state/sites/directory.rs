@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::grants::Grants;
 use super::lineage::Lineage;
 use super::moves::Tenure;
 use super::people::Person;
@@ -95,6 +96,21 @@ pub(crate) enum Value {
     Person(Box<Person>),
     Room(Audience),
     Rules(Box<Rules>),
+}
+
+impl Value {
+    pub(super) fn has_fields_0_7(&self) -> bool {
+        matches!(self, Self::Room(audience) if !audience.arrivals.is_empty())
+            || matches!(self, Self::Rules(rules) if !rules.grants.is_empty())
+    }
+
+    fn drop_fields_0_7(&mut self) {
+        match self {
+            Self::Room(audience) => audience.arrivals.clear(),
+            Self::Rules(rules) => rules.grants = Grants::default(),
+            _ => {}
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -362,12 +378,9 @@ impl ReplicatedStorage {
         }
         self.sites.untold.subjects.insert(subject.clone());
         let record = &mut self.stamps().joined(subject, record);
-        // A server of version 0.6 drops this field, and all servers must have the same state.
-        if !self.now.has_rules(V0_7)
-            && subject.class == Class::Room
-            && let Value::Room(audience) = &mut Arc::make_mut(record).value
-        {
-            audience.arrivals.clear();
+        // A server of version 0.6 drops these fields, and all servers must have the same state.
+        if !self.now.has_rules(V0_7) && record.value.has_fields_0_7() {
+            Arc::make_mut(record).value.drop_fields_0_7();
         }
         let former = self.sites.directory.records.insert(subject.clone(), record.clone());
         let is_news = former.as_ref().is_none_or(|it| it.value != record.value);

@@ -279,7 +279,9 @@ impl ReplicatedStorage {
         {
             self.sites.begin_epoch(self.now, 0);
         }
-        if last < first_copy && first_copy <= row.stamp {
+        let rules = self.sites.directory.rules(room_id);
+        let grants = rules.is_some_and(|rules| rules.grants.is_due_between(last, row.stamp));
+        if grants || last < first_copy && first_copy <= row.stamp {
             self.install_rules(room_id);
         }
     }

@@ -19,6 +19,7 @@
 //! | [`withdrawal`] | those of them that take a right away |
 //! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
+//! | [`grants`] | keeps an invitation from overtaking a deletion |
 //! | [`readings`] | keeps a message that is copied again behind the read markers that never saw it |
 //! | [`dropped`] | keeps such a message from reaching a client twice |
 //! | [`references`] | the indexes and files that a message names |
@@ -35,7 +36,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use self::branches::{Branches, Stray};
-use self::directory::{Directory, Record, Subject, Value};
+use self::directory::{Directory, Record, Subject};
 use self::dropped::{DroppedCopies, Tail};
 use self::epochs::Epochs;
 use self::intake::Intake;
@@ -56,6 +57,7 @@ pub(crate) mod directory;
 mod dropped;
 mod emoji;
 mod epochs;
+mod grants;
 mod groups;
 mod intake;
 mod lineage;
@@ -203,7 +205,7 @@ impl SiteEntry {
         }
     }
 
-    /// Whether this entry brings a quotation or buttons, changes a home, or drops a room.
+    /// Whether this entry brings a quotation or buttons, deletes or edits a text, changes a home, or drops a room.
     pub(super) fn needs_rules_0_7(&self, sites: &Sites) -> bool {
         let in_row = |row: &Row| {
             row.has_panel()
@@ -212,7 +214,11 @@ impl SiteEntry {
         match &self.change {
             Change::Row(_, row) => in_row(row),
             Change::Adopt(_, stray) => in_row(&stray.row),
-            Change::Request(request) => request.quote.is_some() || request.panel.is_some(),
+            Change::Request(request) => {
+                request.quote.is_some()
+                    || request.panel.is_some()
+                    || matches!(request.entry.kind(), Kind::Delete | Kind::Edit)
+            }
             Change::Parcel(_) | Change::Turn(Turn::Move(..) | Turn::Remove(_)) => true,
             Change::Rewind { tail, .. } => !tail.is_empty(),
             Change::Record(subject, record) => {
@@ -220,7 +226,7 @@ impl SiteEntry {
                     (&known.home, &known.tenure) != (&record.home, &record.tenure)
                 };
                 sites.directory.records.get(subject).is_some_and(is_moved)
-                    || matches!(&record.value, Value::Room(audience) if !audience.arrivals.is_empty())
+                    || record.value.has_fields_0_7()
             }
             // Another site has left erased accounts behind while this one ran version 0.6.
             Change::Turn(_) => sites

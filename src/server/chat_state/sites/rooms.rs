@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::directory::{Class, Directory, Record, Value};
+use super::grants::Grants;
 use super::views::Publisher;
 use super::{Notice, Stamp};
 use crate::domain::content::{Kick, Rule, Topic};
@@ -68,6 +69,9 @@ pub(crate) struct Rules {
     pub(crate) dropped: (Stamp, u64),
     /// The last entries that have changed them, each with the version that it has made. Mirrors tell their clients of these.
     causes: Vec<(Stamp, Message)>,
+    /// Only under the rules of version 0.7.
+    #[serde(skip_serializing_if = "Grants::is_empty")]
+    pub(super) grants: Grants,
 }
 
 impl Rules {
@@ -174,8 +178,13 @@ impl Publisher<'_> {
             access.get_or_insert_default().invited.insert(user);
         }
         let writers = BTreeSet::from_iter(self.rooms.with_rank(room_id, Rank::Writer));
+        let former = self.sites.directory.rules(room_id).filter(|_| self.now.has_rules(V0_7));
+        let last = self.stamps().last_stamp(room_id);
+        let grants =
+            former.map(|former| former.grants.after(former.access.as_ref(), access.as_ref(), last));
         let rules = Rules {
             access,
+            grants: grants.unwrap_or_default(),
             writers: self.now.has_rules(V0_5).then_some(writers),
             topic: known.topic,
             has_fixed_topic: known.has_fixed_topic,
@@ -332,7 +341,7 @@ impl ReplicatedStorage {
         let waits = self.rooms.is_closed(room_id)
             && !is_home
             && self.stamps().last_stamp(room_id) < self.sites.directory.end_of_first_copy(room_id);
-        let Some(rules) = self
+        let Some(mut rules) = self
             .sites
             .directory
             .rules(room_id)
@@ -341,6 +350,12 @@ impl ReplicatedStorage {
         else {
             return;
         };
+        if !is_home {
+            let last = self.stamps().last_stamp(room_id);
+            for user in rules.grants.withhold(&mut rules.access, &self.rooms, room_id, last) {
+                rules.moderators.remove(&user);
+            }
+        }
         let was_private = self.rooms.is_private(room_id);
         let cause =
             rules.causes.last().map_or_else(|| Message::of(Kind::Invite, ""), |(_, it)| it.clone());

@@ -130,3 +130,26 @@ fn no_later_message_reaches_a_person_before_a_withdrawal_does() {
     assert!((0..3).all(|site| !world.state(site).account("bob").unwrap().is_disabled));
     assert_eq!(world.state(0).sites.directory().with_withdrawals().count(), 0);
 }
+
+#[test]
+fn neither_an_invitation_nor_an_opening_overtakes_a_deletion() {
+    for (kind, grant) in [("INVITE", json!({"user": "dan"})), ("ROOM", json!({"private": false}))] {
+        let mut world = World::team(1, 0);
+        world.add(1, "dan", "member");
+        world.done("ann", "CREATE", "board", json!({"members": ["bob"]}));
+        world.enter("ann", "board");
+        world.say("ann", "board", "secret");
+        world.agree();
+        world.cut_off(1);
+        world.advance(12_000);
+        let index = world.index(0, "board", "secret");
+        let secret = world.state(0).messages.message("board", index).unwrap().unwrap();
+        world.done("ann", "DELETE", "board", json!({"target": secret.message_id}));
+        world.done("ann", kind, "board", grant);
+        world.cuts.clear();
+        world.until("dan may read the room", |world| {
+            world.state(1).rights().is_reader("dan", "board")
+        });
+        assert!(world.texts(1, "board").is_empty(), "{kind}");
+    }
+}
