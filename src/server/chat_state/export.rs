@@ -1,6 +1,6 @@
 //! Everything that the state has about one account, for its owner.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use super::rooms::members::Rank;
 use super::store::MessageStore;
 use super::{Account, ReplicatedStorage};
 use crate::domain::Index;
-use crate::domain::content::Rule;
+use crate::domain::content::{Cause, Reaction, Rule};
 use crate::domain::ids::partner;
 use crate::domain::stamped_chat::as_shown;
 use crate::server::planted::ChatFault;
@@ -118,20 +118,34 @@ impl Exporter<'_> {
         (mut after, until): (Index, Index),
         write: &mut impl FnMut(Value),
     ) {
-        let (cache, mut messages) = (self.0.messages.cache(), BTreeSet::new());
-        while let Ok(Some((own, last))) =
-            cache.patiently(|| self.0.messages.next_reactions(room_id, name, after))
+        let messages = &self.0.messages;
+        let details_at =
+            |seq| messages.cache().patiently(|| messages.details(room_id, seq)).unwrap_or_default();
+        let named = |reactions: Vec<Reaction>| {
+            let named =
+                reactions.into_iter().filter(|reaction| reaction.by.iter().any(|by| by == name));
+            named.map(|reaction| reaction.emoji)
+        };
+        // A message lists its reactions only by name. The last note of each shows which owner of the name has made it.
+        let mut made = BTreeMap::<Index, BTreeSet<String>>::new();
+        while let Ok(Some((rows, last))) =
+            messages.cache().patiently(|| messages.next_reactions(room_id, name, after))
         {
-            messages.extend(own.iter().filter(|it| it.seq() < until).map(|it| it.about()));
+            for row in rows {
+                let (details, own) = (details_at(row.seq()), made.entry(row.about()).or_default());
+                match details.cause {
+                    Some(Cause::React { emoji, .. }) if row.seq() < until => _ = own.insert(emoji),
+                    Some(Cause::React { emoji, .. }) => _ = own.remove(&emoji),
+                    // A message from an import or from another site can have reactions without notes.
+                    None if row.seq() < until => own.extend(named(details.reactions)),
+                    _ => {}
+                }
+            }
             after = last;
         }
-        for seq in messages {
-            let details =
-                cache.patiently(|| self.0.messages.details(room_id, seq)).unwrap_or_default();
-            for own in details.reactions.iter().filter(|it| it.by.iter().any(|by| by == name)) {
-                write(
-                    json!({ "reaction": { "room_id": room_id, "seq": seq, "emoji": own.emoji } }),
-                );
+        for (seq, own) in made {
+            for emoji in named(details_at(seq).reactions).filter(|emoji| own.contains(emoji)) {
+                write(json!({ "reaction": { "room_id": room_id, "seq": seq, "emoji": emoji } }));
             }
         }
     }

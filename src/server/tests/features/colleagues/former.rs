@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::domain::content::AccountContent;
+use crate::server::chat_state::export::Exporter;
 use crate::server::chat_state::store::MessageStore;
 
 impl Team {
@@ -125,7 +126,7 @@ fn a_guest_with_the_name_of_an_erased_account_keeps_its_messages_and_learns_noth
 }
 
 #[test]
-fn an_erasure_keeps_the_reactions_of_other_owners_of_the_name() {
+fn an_export_and_an_erasure_skip_the_reactions_of_other_owners_of_the_name() {
     let mut team = Team::new();
     let [alice, earlier, _] = &team.users.clone();
     let react = |team: &mut Team, user: &End, reactions: &[(Index, &str)]| {
@@ -146,6 +147,11 @@ fn an_erasure_keeps_the_reactions_of_other_owners_of_the_name() {
     team.done(&guest, "JOIN_ROOM", "lobby", json!({}));
     react(&mut team, &guest, &[(new, "🎉")]);
     team.fill(alice);
+    let mut exported = Vec::new();
+    Exporter(team.state()).export("bob", |line| {
+        exported.extend(line.get("reaction").map(|own| json!([own["seq"], own["emoji"]])));
+    });
+    assert_eq!(json!(exported), json!([[shared, "👀"], [shared, "🚀"], [new, "👀"]]));
     team.erase("bob");
     let messages = &team.state().messages;
     for index in [old, shared, new] {
