@@ -40,6 +40,7 @@ use super::people::former::{FormerAccounts, RemovedAccounts};
 use super::people::organisation::Team;
 use super::people::sessions::SavedSession;
 use super::push::SavedPush;
+use super::rooms::joins::Joins;
 use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
@@ -118,6 +119,8 @@ struct Head {
     sites: Sites,
     #[serde(default, skip_serializing_if = "ChatSettings::is_empty")]
     settings: ChatSettings,
+    #[serde(default, skip_serializing_if = "Joins::is_empty")]
+    joins: Joins,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -287,6 +290,7 @@ impl ReplicatedStorage {
             imports: self.imports.clone(),
             sites: self.sites.clone(),
             settings: self.settings.clone(),
+            joins: self.rooms.joins.to_saved(),
             lines: self.people.sessions().len()
                 + notes
                 + self.files.by_number().len()
@@ -376,7 +380,7 @@ impl ReplicatedStorage {
         let mut storage = Self {
             now,
             people: People::restored(head.accounts, removed, head.team.team, now),
-            rooms: Rooms::restored(head.access),
+            rooms: Rooms::restored(head.access, head.joins),
             trail: head.oversight.trail,
             join_tokens: head.oversight.tokens,
             old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),

@@ -86,6 +86,7 @@ impl PeopleEditor<'_> {
         let since = self.people.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
         self.follow_rights(name);
         self.people.leave_groups(name);
+        self.rooms.joins.forget(name);
         self.marks.give_back_timers_for(name);
         if self.now.has_rules(V0_4) {
             self.files.drop_uploads_of(name);

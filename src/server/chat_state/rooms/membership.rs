@@ -66,7 +66,7 @@ impl RoomEditor<'_> {
 
     pub(crate) fn put_member(&mut self, user: &str, room_id: &str, member: Option<Member>) {
         if member.is_some() && self.rooms.member(user, room_id).is_none() {
-            self.rooms.joins.note(self.now.index, room_id, user);
+            self.rooms.joins.note(self.now, room_id, user);
         }
         if self.rooms.set_member(user, room_id, member) {
             self.marks.note_changed(user);

@@ -17,7 +17,7 @@ use crate::domain::content::{Rule, Topic};
 
 pub(super) mod access;
 pub(super) mod invitations;
-mod joins;
+pub(super) mod joins;
 pub(super) mod lasting;
 pub(crate) mod members;
 pub(super) mod membership;
@@ -68,8 +68,8 @@ pub struct RoomRules {
 
 impl Rooms {
     /// Those in the first line of a snapshot. Their rules [follow](Self::restore_rules).
-    pub(super) fn restored(access: AccessLists) -> Self {
-        Self { access, ..Self::default() }
+    pub(super) fn restored(access: AccessLists, joins: joins::Joins) -> Self {
+        Self { access, joins, ..Self::default() }
     }
 
     pub(super) fn restore_rules(&mut self, room_id: String, rules: Arc<RoomRules>) {

@@ -146,3 +146,29 @@ fn the_same_accounts_get_the_same_group_and_no_admin_reads_it() {
     );
     team.check_states();
 }
+
+#[test]
+fn a_bot_gets_a_missed_join_from_a_server_that_has_restarted() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = &team.users.clone();
+    team.done(bob, "DELIVERED", "", json!({}));
+    team.done(alice, "CREATE", "plans", json!({}));
+    team.done(alice, "INVITE", "plans", json!({"user": "bob"}));
+    let after = team.say(carol, "lobby", "the last handled event");
+    team.done(alice, "INVITE", "plans", json!({"user": "carol"}));
+    team.fill(alice);
+    team.check_states();
+    let bot = team.cluster.connect("n2");
+    team.log_in(&bot, "bob", json!({"password": "sesame", "secret": Secret::named("bot")}));
+    let page = team.answer(&bot, "EVENTS", "", json!({"after": after, "joins": true}));
+    assert!(page.to_string().contains(r#""joined":"carol""#), "{page}");
+
+    let saved_joins = |team: &Team| {
+        let read =
+            ReplicatedStorage::read(&team.state().to_snapshot()[..], std::sync::Arc::default());
+        read.unwrap().rooms.joins.after(after).count()
+    };
+    assert_eq!(saved_joins(&team), 1);
+    team.erase("carol");
+    assert_eq!(saved_joins(&team), 0);
+}
