@@ -87,6 +87,13 @@ impl Marks {
         }
     }
 
+    /// The accounts whose inbox has the message at `index` as read.
+    #[cfg(feature = "sites")]
+    pub(crate) fn readers_of_item(&self, index: Index) -> Vec<String> {
+        let items = self.items_at(index).into_iter();
+        items.filter(|(user, at)| self.inbox(user)[*at].is_read).map(|(user, _)| user).collect()
+    }
+
     /// The accounts whose inbox has the message at `index`, and where.
     fn items_at(&self, index: Index) -> Vec<(String, usize)> {
         let at = |user: &String| {

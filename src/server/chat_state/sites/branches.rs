@@ -59,6 +59,9 @@ pub(super) struct Abandoned {
     has_messages: bool,
     /// The withdrawn messages that people had saved, until they come again.
     saved: Vec<(Identity, String)>,
+    /// The same for the items that people had read in their inboxes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    read: Vec<(Identity, Vec<String>)>,
 }
 
 pub(super) type Branches = BTreeMap<String, Abandoned>;
@@ -263,7 +266,21 @@ impl Mirror<'_> {
         if let Some(identity) = identity {
             let users = self.marks.by_user().iter().filter(|it| it.1.saved.contains_key(&index));
             abandoned.saved.extend(users.map(|(user, _)| (identity.clone(), user.clone())));
+            let readers = self.marks.readers_of_item(index);
+            if self.now.has_rules(V0_7) && !readers.is_empty() {
+                abandoned.read.push((identity, readers));
+            }
             self.mirror_deletion(room_id, index, &Details::default());
+        }
+    }
+
+    /// `msg` has just reached the inboxes. It stays read for those who had read it on another branch.
+    pub(super) fn keep_read(&mut self, msg: &Message) {
+        let Some(abandoned) = self.sites.abandoned.get_mut(&msg.room_id) else { return };
+        let (seq, identity) = (self.now.index, Identity::from(msg));
+        let same = abandoned.read.extract_if(.., |(known, _)| *known == identity);
+        for user in same.flat_map(|(_, readers)| readers) {
+            self.marks.mark_read(&user, |item| item.index == seq);
         }
     }
 

@@ -112,6 +112,7 @@ impl Mirror<'_> {
             return self.sites.notify(Notice::Like(self.now.stamp(topic), Effect::Noted));
         }
         self.edit_messages().edit_marks().announce(&msg, thread, &details.grouped);
+        self.keep_read(&msg);
         self.sites.notify(Notice::Like(msg, Effect::Stored));
     }
 

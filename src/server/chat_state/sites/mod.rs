@@ -220,7 +220,7 @@ impl SiteEntry {
                     || matches!(request.entry.kind(), Kind::Delete | Kind::Edit)
             }
             Change::Parcel(_) | Change::Turn(Turn::Move(..) | Turn::Remove(_)) => true,
-            Change::Rewind { tail, .. } => !tail.is_empty(),
+            Change::Rewind { base, tail, .. } => base.is_some() || !tail.is_empty(),
             Change::Record(subject, record) => {
                 let is_moved = |known: &Arc<Record>| {
                     (&known.home, &known.tenure) != (&record.home, &record.tenure)

@@ -18,9 +18,6 @@ use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
-/// How many choices to follow a thread move with an account. A choice names no room, so each is sought in all rooms of the account.
-const THREADS_MAX: usize = 100;
-
 /// Until its subject is frozen, it has nothing but the subject and its tenure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Parcel {
@@ -178,10 +175,12 @@ impl Router<'_> {
             let listed = listed.map(|it| Mark::Listed(it, state.marks.read_until(user, &room_id)));
             let marks = [Mark::Known(state.now.index)].into_iter().chain(listed);
             parcel.marks.extend(marks.map(|it| (room_id.clone(), it)));
-            let chosen = state.marks.by_user().get(user).into_iter().flat_map(|own| &own.threads);
-            let newest =
-                chosen.rev().take(THREADS_MAX).map(|(root, follows)| Mark::Thread(*root, *follows));
-            parcel.threads.extend(newest.map(|mark| (room_id.clone(), mark)));
+            // A choice to follow a thread names no room, so its root is sought in each room that could have it.
+            let last = state.messages.summary(&room_id).map_or(0, |room| room.last);
+            let own = state.marks.by_user().get(user).into_iter();
+            for (root, follows) in own.flat_map(|own| own.threads.range(..=last)) {
+                parcel.threads.push((room_id.clone(), Mark::Thread(*root, *follows)));
+            }
         }
         parcel
             .marks

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::features::listed;
 use super::people::Person;
 use super::world::World;
+use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::directory::Class;
 
 fn send(world: &mut World, subject: &str, to: &str) -> Value {
@@ -277,4 +278,63 @@ fn a_client_that_slept_while_its_room_was_copied_again_gets_each_message_once() 
     let heard: Vec<_> =
         world.people["bob"].heard_of("CHAT", "board").map(|chat| &chat["content"]).collect();
     assert_eq!(heard, ["seen", "missed", "meanwhile", "back"]);
+}
+
+#[test]
+fn all_choices_to_follow_a_thread_move() {
+    let mut world = World::team(1, 0);
+    world.done("bob", "CREATE", "notes", json!({}));
+    world.enter("bob", "notes");
+    (0..101).for_each(|number| world.say("bob", "notes", &format!("root {number}")));
+    for root in world.state(1).messages("notes") {
+        world.done("bob", "MARK", "notes", json!({"mark": "followed", "index": root.seq}));
+    }
+    send(&mut world, "person:bob", "s0");
+    world.until("bob has moved", |world| !world.state(0).sites.is_elsewhere("bob"));
+    let (marks, roots) = (&world.state(0).marks, world.state(0).messages("notes"));
+    let choices = roots.iter().map(|root| marks.choice_of_thread("bob", root.seq.unwrap()));
+    assert!(choices.eq([Some(true); 101]));
+}
+
+#[test]
+fn a_bot_gets_the_events_between_its_move_and_its_next_connection() {
+    let mut world = World::team(1, 0);
+    world.done("bob", "DELIVERED", "", json!({}));
+    world.people.remove("bob");
+    send(&mut world, "person:bob", "s0");
+    world.until("bob has moved", |world| !world.state(0).sites.is_elsewhere("bob"));
+    world.say("ann", "lobby", "missed");
+    world.people.insert("bob".into(), Person::new(0, "bob"));
+    world.done("bob", "DELIVERED", "", json!({}));
+    let position = world.state(0).account("bob").unwrap().delivery.as_ref().unwrap().index;
+    let [old, missed] = ["hello", "missed"].map(|text| world.index(0, "lobby", text));
+    assert!((old..missed).contains(&position));
+}
+
+#[test]
+fn a_read_mention_stays_read_when_a_restored_home_sends_it_again() {
+    let mut world = World::team(1, 0);
+    // A move begins the rules of 0.7.
+    send(&mut world, "person:cem", "s1");
+    world.say("ann", "lobby", "first, @bob");
+    world.agree();
+    world.done("bob", "READ", "lobby", json!({"until": world.state(1).log_time_ms()}));
+    world.agree();
+    world.say("ann", "lobby", "second, @bob");
+    world.agree();
+    let indexes =
+        ["hello", "first, @bob", "second, @bob"].map(|text| world.index(1, "lobby", text));
+    let (mut state, lobby) = (world.state(1).clone(), || "lobby".to_string());
+    let [base, _, last] = indexes.map(|index| state.stamps().stamp_at("lobby", index).unwrap());
+    let rows = state.stamps().rows_after("lobby", base, last).unwrap();
+    let base = Some((base, indexes[0]));
+    let mut changes = vec![Change::Rewind { room_id: lobby(), last, base, tail: Vec::new() }];
+    changes.extend([indexes[1], indexes[2], 0].map(|index| Change::Withdraw(lobby(), index)));
+    changes.extend(rows.into_iter().map(|row| Change::Row(lobby(), row.into())));
+    for change in changes {
+        state.now.index += 1;
+        state.route(&change.into_entry().into(), state.now.ms);
+    }
+    let again = state.marks.inbox("bob").iter().filter(|item| item.index > indexes[2]);
+    assert_eq!(again.map(|item| item.is_read).collect::<Vec<_>>(), [true, false]);
 }

@@ -2,9 +2,11 @@
 
 use super::Account;
 use super::logins::Linked;
+use crate::domain::content::bots::Delivery;
 use crate::domain::provider::Subject;
 use crate::domain::{Index, Token};
 use crate::server::chat_state::Now;
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
 impl Account {
     /// Takes the logins that it had at its `former` home, by the entry that is being applied.
@@ -14,6 +16,9 @@ impl Account {
         }
         let Self { since, role, is_restricted, is_disabled, card, display_name, .. } = self.clone();
         let keys = former.keys.without_indexes();
+        // The former site's index means nothing here, so a bot's events continue at the move.
+        let delivery = (former.delivery.is_some() && now.has_rules(V0_7))
+            .then(|| Delivery { session: String::new(), index: now.index }.into());
         *self = Self {
             since,
             role,
@@ -23,8 +28,7 @@ impl Account {
             card,
             display_name,
             keys,
-            // Its index belongs to the former site.
-            delivery: None,
+            delivery,
             ..former
         };
     }
