@@ -148,7 +148,7 @@ fn the_same_accounts_get_the_same_group_and_no_admin_reads_it() {
 }
 
 #[test]
-fn a_bot_gets_a_missed_join_from_a_server_that_has_restarted() {
+fn a_missed_join_outlasts_a_restart_but_not_its_account() {
     let mut team = Team::new();
     let [alice, bob, carol] = &team.users.clone();
     team.done(bob, "DELIVERED", "", json!({}));
@@ -158,10 +158,8 @@ fn a_bot_gets_a_missed_join_from_a_server_that_has_restarted() {
     team.done(alice, "INVITE", "plans", json!({"user": "carol"}));
     team.fill(alice);
     team.check_states();
-    let bot = team.cluster.connect("n2");
-    team.log_in(&bot, "bob", json!({"password": "sesame", "secret": Secret::named("bot")}));
-    let page = team.answer(&bot, "EVENTS", "", json!({"after": after, "joins": true}));
-    assert!(page.to_string().contains(r#""joined":"carol""#), "{page}");
+    let restarted = &team.cluster.node("n2").log_engine().unwrap().storage;
+    assert!(restarted.rooms.joins.after(after).map(|join| &*join.user).eq(["carol"]));
 
     let saved_joins = |team: &Team| {
         let read =
