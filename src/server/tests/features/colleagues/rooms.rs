@@ -151,7 +151,11 @@ fn the_same_accounts_get_the_same_group_and_no_admin_reads_it() {
 fn a_missed_join_outlasts_a_restart_but_not_its_account() {
     let mut team = Team::new();
     let [alice, bob, carol] = &team.users.clone();
-    team.done(bob, "DELIVERED", "", json!({}));
+    // A quotation begins the rules of 0.7.
+    let quoted = team.say(alice, "lobby", "quoted");
+    let answer = team.done(bob, "QUOTATION", "lobby", json!({"message": quoted}));
+    let reference = answer["reference"].as_str().unwrap();
+    team.say(bob, "lobby", &format!("\u{1}TAGS +roundtable/quote={reference}\u{1}yes"));
     team.done(alice, "CREATE", "plans", json!({}));
     team.done(alice, "INVITE", "plans", json!({"user": "bob"}));
     let after = team.say(carol, "lobby", "the last handled event");
