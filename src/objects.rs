@@ -87,3 +87,10 @@ pub(crate) struct BackupPlan {
     /// The number of generations that stay.
     pub(crate) keep: usize,
 }
+
+impl BackupPlan {
+    /// How far back the generations reach.
+    pub(crate) fn reach(&self) -> Duration {
+        self.every.saturating_mul(self.keep.try_into().unwrap_or(u32::MAX))
+    }
+}

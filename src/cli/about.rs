@@ -29,13 +29,20 @@ pub(crate) enum AboutCommand {
     },
 }
 
+fn for_completions() -> clap::Command {
+    let program = definition();
+    #[cfg(feature = "replicated-log")]
+    let program = program.mut_subcommand("settings", super::settings::with_names);
+    program
+}
+
 pub(super) fn run(command: AboutCommand) -> Result<Outcome, StartError> {
     match command {
         AboutCommand::Version => show!("{}", definition().render_version()),
         AboutCommand::Completions { shell } => {
             // The generator would panic at a closed pipe.
             let mut script = Vec::new();
-            clap_complete::generate(shell, &mut definition(), "roundtable", &mut script);
+            clap_complete::generate(shell, &mut for_completions(), "roundtable", &mut script);
             show!("{}", String::from_utf8_lossy(&script));
         }
         AboutCommand::Manpages { folder } => std::fs::create_dir_all(&folder)

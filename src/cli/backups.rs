@@ -41,7 +41,7 @@ pub(crate) enum BackupsCommand {
     /// Show the backups in a place, and fail if one is damaged
     List {
         /// The folder or bucket in --backup-to
-        #[arg(value_parser = Place::parse)]
+        #[arg(value_parser = Place::parse, env = "ROUNDTABLE_BACKUP_TO", hide_env_values = true)]
         place: Place,
         /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
         #[arg(long, value_name = "FILE")]
@@ -60,6 +60,7 @@ pub(crate) enum BackupsCommand {
     /// Restore a backup to a temporary folder, and report what came back. Changes nothing, and starts no server
     Try {
         /// The folder or bucket in --backup-to
+        #[arg(env = "ROUNDTABLE_BACKUP_TO", hide_env_values = true)]
         place: PathBuf,
         /// Leave out what happened after this time, which is local unless it has an offset
         #[arg(long, value_name = "TIME", value_parser = local_ms)]

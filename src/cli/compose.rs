@@ -6,8 +6,12 @@ use super::environment::with_variables;
 /// The Compose file sets this variable.
 pub(super) const VARIABLE: &str = "ROUNDTABLE_COMPOSE";
 
-/// The commands that a running container refuses, each with its equivalent.
-const EQUIVALENTS: [(&str, &str); 4] = [
+/// The steps that a running container does not allow, each with its equivalent.
+const EQUIVALENTS: [(&str, &str); 5] = [
+    (
+        "folder away",
+        "move the folder with: docker compose stop && docker compose run --rm --entrypoint mv chat -T /data/chat /data/chat.old",
+    ),
     (
         "roundtable join",
         "a machine joins by ROUNDTABLE_JOIN_TOKEN in its .env, and ROUNDTABLE_REPLACE names a server that it replaces",

@@ -128,6 +128,8 @@ impl Servers {
             };
             return Err(StartError::Other(problem));
         }
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        super::setup::warn_if_passed_over(&addresses);
         Ok(Self { addresses, tls })
     }
 }

@@ -29,10 +29,16 @@ pub fn run(args: &ExplainArgs) -> Result<Outcome, StartError> {
 /// [`run`]. With `checks` it also fails when an operator should act.
 pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
-    let answers = ask_everyone(addresses, tls.as_ref());
+    let answers = ask_everyone(addresses.clone(), tls.as_ref());
     let said = answers.iter().filter_map(|it| Some((&*it.address, it.status.as_ref().ok()?)));
     let mut findings = diagnose(&answers);
     let said: Vec<_> = said.collect();
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    if said.is_empty()
+        && let Some(command) = super::setup::start_command(&addresses)
+    {
+        findings[0].remedy = Some(format!("Start this machine's server: {command}"));
+    }
     findings.extend(look_as_browser(&said));
     // Changing the address needs a majority.
     if !findings[0].lacks_majority() {

@@ -152,7 +152,9 @@ pub(crate) fn parse<C>(
     read: fn(&ArgMatches) -> Result<C, clap::Error>,
 ) -> Result<C, clap::Error> {
     let mut words: Vec<OsString> = words.into_iter().collect();
-    let matches = command.try_get_matches_from_mut(&words)?;
+    let matches = command
+        .try_get_matches_from_mut(&words)
+        .map_err(|error| slips::with_tip(error, &command, &words))?;
     let server = matches.subcommand_matches("server");
     let file = server.and_then(|given| Some((given, given.get_one::<PathBuf>("config")?)));
     let Some((given, file)) = file else { return read(&matches) };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args as _;
+use clap::builder::PossibleValuesParser;
 use serde::Serialize;
 
 use super::Outcome;
@@ -14,7 +15,7 @@ use super::render::columns;
 use crate::config::ServerSettings;
 use crate::domain::NodeId;
 use crate::domain::content::settings::{
-    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
+    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
 };
 use crate::error::StartError;
 use crate::explain::settings::{moved_retentions, waiting};
@@ -22,6 +23,7 @@ use crate::input::keyword;
 use crate::input::options::choice;
 use crate::input::secret_file;
 use crate::input::text::read_text;
+use crate::server::replicated_log::settings::Rules;
 use crate::visible::{visible, visible_lines};
 
 mod change;
@@ -100,6 +102,19 @@ pub(super) fn run(args: &SettingsArgs) -> Result<Outcome, StartError> {
             }
         };
     chat.change(wanted, consent, args.format).map(|()| Outcome::Done)
+}
+
+/// The command `settings` with the names of the settings as possible values. Only for completions: as a parser, it would refuse values.
+pub(super) fn with_names(settings: clap::Command) -> clap::Command {
+    let server = ServerSettings::augment_args(clap::Command::new("server"));
+    let flags = server.get_arguments().filter_map(clap::Arg::get_long);
+    let outside = flags.filter(|flag| is_of_provider(flag) || is_of_stores(flag));
+    let rules = Rules::default().texts().into_iter().map(|(name, _)| name.to_string());
+    let names = PossibleValuesParser::new(rules.chain(outside.map(String::from)));
+    settings.mut_subcommands(|action| {
+        action
+            .mut_args(|arg| if arg.is_positional() { arg.value_parser(names.clone()) } else { arg })
+    })
 }
 
 /// The setting that is `typed` like a flag, a variable or a field of the settings file.

@@ -55,7 +55,7 @@ mod trust;
 mod voters;
 
 use installation::Installation;
-pub(super) use local::with_installation;
+pub(super) use local::{start_command, warn_if_passed_over, with_installation};
 use machine::MachineArgs;
 pub(super) use recover::recover;
 pub(crate) use recover::{RECOVER_EXAMPLES, RecoverArgs};
@@ -181,8 +181,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         invite_admin(&own, &args.admin)?;
         let trusted = trust::establish(&install, &own, plan);
         trust::report_change(authority, &own);
-        invite_servers(&own, &key)?;
+        invite_servers(&install, &own, &key)?;
         let outcome = conclude(&install, &own);
+        args.machine.warn_of_dead_address(&install);
         if let Some(former) = former.filter(|_| args.moves && install.changes("advertise")) {
             relocation::check_chat_address(&own, &former);
         }
@@ -265,7 +266,7 @@ fn restore_into(
 }
 
 /// Prints a token for each server that is lacking to three.
-fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
+fn invite_servers(install: &Installation, own: &Servers, key: &Key) -> Result<(), StartError> {
     let lacking = 3_usize.saturating_sub(voters::tell(own)?);
     if lacking == 0 {
         return Ok(());
@@ -274,8 +275,11 @@ fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
         why_unreachable(&patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?);
     match &unreachable {
         // Outside containers, further servers can share this machine's loopback.
-        _ if !compose::is_used() => {
-            say!("Run one of these on each further machine. Each works once, within an hour:\n")
+        Some(reason) if !compose::is_used() => say!(
+            "{reason}\nFor a trial on this machine, run each of these with its own --dir, --id and --advertise. Each works once, within an hour:\n"
+        ),
+        None if !compose::is_used() => {
+            say!("Run one of these on each further machine. Each works once, within an hour:\n");
         }
         None => say!(
             "Write one of these lines into .env on each further machine. Each works once, within an hour.\n{OTHER_LINES}\n"
@@ -288,7 +292,9 @@ fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
     for _ in 0..lacking {
         say!("  {}", JoinToken::issue(own, key, LASTS)?.line());
     }
-    unreachable.inspect(|reason| say!("\n{reason}"));
+    if unreachable.is_none() && !install.is_package && !compose::is_used() {
+        say!("\nOn a machine without the package, add --dir DIR.");
+    }
     Ok(())
 }
 

@@ -68,6 +68,13 @@ class Host:
         assert not re.search(r"export |roundtable (join|init)|--authority-for", log), log
         return log
 
+    def join_despite_data(self):
+        advice = until("the log has the remedy", lambda: re.search(r"docker compose run .* mv .*", self.run("docker compose logs chat")), PATIENCE)[0]
+        assert advice in PAGE, advice
+        self.follow("Join with a machine that has data")
+        until("it has joined", lambda: "The setup is complete." in self.run("docker compose logs chat"), PATIENCE)
+        self.run(re.search(r"`(docker [^`]* rm -r .*?)`", PAGE)[1])
+
     def operate(self, words, check=True):
         return self.run(f"docker compose exec chat roundtable {words}", check)
 
@@ -133,6 +140,7 @@ class Team(Case):
         page.close()
         first.follow("Upgrade")
         self.assertIn("messages: 2", first.follow("Try a backup"))
+        first.follow("Copy the backups")
 
         for host in hosts:
             host.run("docker compose down")
@@ -145,15 +153,21 @@ class Team(Case):
         # No backup has this message.
         survivor = hosts[2]
         survivor.run(f"echo latest | docker compose exec -T --env ROUNDTABLE_PASSWORD='{PASSWORD}' chat roundtable client --name admin")
-        first.run(f"docker compose down --timeout 0; docker volume rm {first.folder.name}_data")
-        hosts[1].close()
+        first.run("docker compose down --timeout 0 --volumes")
+        hosts[1].run("docker compose kill")
         self.assertIn("stop its container", survivor.run("docker compose run --rm chat recover --yes", check=False))
-        output = survivor.run(documented("Recover from one volume").replace("recover", "recover --yes"))
+        output = survivor.run(documented("Recover from lost machines").replace("recover", "recover --yes"))
         newcomer = self.joining("host4", output)
         newcomer.start()
         self.assertEqual([survivor.texts(), newcomer.texts()], [[*said, "latest"]] * 2)
         self.assertIn("messages: 3", survivor.follow("Try a backup"))
+        survivor.run(re.search(r"docker .*before-recovery.*", PAGE)[0])
+        hosts[1].set(re.findall(r"ROUNDTABLE_JOIN_TOKEN=\S+", output)[1] + "\n")
+        hosts[1].run("docker compose up --detach")
+        hosts[1].join_despite_data()
+        self.assertEqual(hosts[1].texts(), [*said, "latest"])
 
+        hosts[1].close()
         survivor.close()
         newcomer.close()
         first.follow("Restore from the backups")

@@ -67,7 +67,53 @@ class CommandLine(MachineCase):
         first, second = self.machines(2)
         token, _ = tokens_in(first.set_up("init"))
         self.stop(self.supervise(second, "setup is complete")[0])
-        self.supervise(second, "join token does not fit", join_token=token)
+        _, log = self.supervise(second, "setup is not complete", join_token=token, compose="yes")
+        self.assertRegex(log, r"join token does not fit.*\nWith Compose, .* mv ")
+        until("its own chat runs", second.is_ready)
+
+    def test_run_reports_a_token_of_the_recovered_chat(self):
+        old, survivor = self.machines(2)
+        backups = {"backup_to": str(self.folder()), "backup_keep": "3", "backup_every": "2d"}
+        founder, _ = self.supervise(old, "setup is complete", **backups)
+        survivor.set_up("join", *tokens_in(old.operate("invite", "--server")))
+        survivor.back_up()
+        self.stop(founder)
+        recovered = run("recover", "--dir", survivor.folder, "--yes")
+        self.assertIn("deletes after 6d", recovered.stdout)
+        self.supervise(old, "join token is NOT used", join_token=tokens_in(recovered)[0], **backups)
+
+    def test_init_advises_on_its_address(self):
+        machine, other = self.machines(2)
+        init = ["init", "--dir", machine.folder]
+        # In this namespace, the machine's name leads to loopback.
+        named = ["--map-root-user", "--uts", "sh", "-c", 'hostname localhost && exec "$@"', "sh", PROGRAM]
+        done = run(*named, *init, "--listen", machine.address, program="unshare")
+        self.assertIn(f"--move --advertise localhost:{machine.port}", done.stderr)
+        moved = run(*init, "--move", "--advertise", f"localhost:{machine.port}").stdout
+        self.assertRegex(moved, rf"(?s)localhost:{machine.port}/#invitation.*cannot join.*its own --dir")
+        self.assertNotIn("each further machine", moved)
+        other.address = machine.address
+        self.assertIn("another port with --advertise", other.set_up("init", code=1).stderr)
+
+    def test_advice_for_a_running_and_a_stopped_server(self):
+        (machine,), place = self.machines(1), self.folder()
+        machine.set_up("init", "--backup-to", place)
+        self.assertRegex(machine.set_up("run", code=1).stderr, r"\A.*runs already.*\n\Z")
+        machine.back_up()
+        for action in ("list", "try"):
+            run(f"ROUNDTABLE_BACKUP_TO={place}", PROGRAM, "backups", action, "--key-file", machine.key, program="env")
+        machine.close()
+        explained = machine.operate(f"ROUNDTABLE_DIR={machine.folder}", PROGRAM, "explain", program="env", code=1)
+        self.assertIn(f"roundtable init --dir {machine.folder}", explained.stdout)
+
+    def test_a_command_warns_if_discovery_passes_over_the_installation(self):
+        (machine,) = self.machines(1)
+        machine.set_up("init")
+        script = """ip link set lo up; "$0" server --id other --data "$1/data" --log off & trap "kill $!; wait" EXIT
+            until "$0" status --check ready; do kill -0 $! || exit; done >/dev/null 2>&1
+            ROUNDTABLE_DIR="$2" "$0" status && cd "$2" && "$0" status"""
+        done = run("--map-root-user", "--net", "sh", "-c", script, Path(PROGRAM).resolve(), self.folder(), machine.folder, program="unshare")
+        self.assertEqual(done.stderr.count(f"for that chat, add --connect {machine.address}"), 2, done.stderr)
 
     def test_commands_use_the_installation(self):
         (machine,) = self.machines(1)
@@ -118,6 +164,14 @@ class CommandLine(MachineCase):
     def test_a_slip_gets_its_remedy_first(self):
         self.assertRegex(run("backup", "now", code=2).stderr, r"\Aroundtable: did you mean: roundtable backups now\n")
         self.assertRegex(run("completions", code=2).stderr, r"bash, .*zsh")
+        for typed, tip in [
+            ("help usr", "'user'"), ("help user ad", "'add'"), ("user delete bob", "'remove'"), ("init --dri x", "'--dir'"),
+            ("status --dir chat", "ROUNDTABLE_DIR"), ("user list --dir=chat", "ROUNDTABLE_DIR"),
+            ("start", "init --dir"), ("stop", "server.pid"), ("restart", "systemctl restart"),
+        ]:
+            said = run(*typed.split(), code=2).stderr
+            self.assertIn(tip, said)
+            self.assertNotRegex(said, "discovery-port|'restore'|'status'")
 
     def test_the_headings_exist_that_the_tests_of_a_release_follow(self):
         named = re.findall(r"documented (\w+) (?:'(.+?)'|(\w+))(?: (\d))?", (ROOT / "deploy/test-package.sh").read_text())
@@ -176,6 +230,8 @@ class CommandLine(MachineCase):
         self.assertEqual(run("version").stdout, run("--version").stdout)
         script = 'source <("$0" completions bash); COMP_WORDS=(roundtable backups n); COMP_CWORD=2; _roundtable roundtable n backups; echo "$COMPREPLY"'
         self.assertEqual(run("-c", script, PROGRAM, program="bash").stdout, "now\n")
+        script = 'source <("$0" completions bash); COMP_WORDS=(roundtable settings set ""); COMP_CWORD=3; _roundtable roundtable "" set; echo "${COMPREPLY[@]}"'
+        self.assertLess({"retain", "backup-to", "smtp-server"}, set(run("-c", script, PROGRAM, program="bash").stdout.split()))
         run("manpages", folder := self.folder())
         self.assertIn("invitation", (folder / "roundtable-user-add.1").read_text())
 

@@ -47,11 +47,6 @@ impl Foreground {
         answers: impl Fn() -> bool,
     ) -> Result<(), StartError> {
         let is_idle = self.state.lock().is_idle();
-        if is_idle && answers() {
-            return Err(StartError::Other(
-                "this machine's server runs already; stop it first".into(),
-            ));
-        }
         if is_idle || self.exit_status().is_some() {
             self.spawn(install)?;
         }

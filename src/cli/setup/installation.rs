@@ -69,6 +69,18 @@ pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> StartError + use<> 
     }
 }
 
+/// In a setup, another `--listen` alone would leave the occupied port in links and tokens.
+fn with_advice_on_port(error: StartError) -> StartError {
+    match error {
+        StartError::Listen { address, source } if source.kind() == io::ErrorKind::AddrInUse => {
+            StartError::Other(format!(
+                "cannot listen on {address}: {source}; stop the program that uses it, or choose another port with --advertise HOST:PORT, which --listen follows by default"
+            ))
+        }
+        other => other,
+    }
+}
+
 fn assignment(flag: &str) -> String {
     variable_of(flag) + "="
 }
@@ -148,8 +160,10 @@ impl Installation {
     /// [Opens](Self::open) the installation for `init` or `join`.
     pub(super) fn for_setup(machine: &MachineArgs) -> Result<Self, StartError> {
         let install = Self::of_machine(machine)?;
-        if !install.is_new {
+        if install.has_data() {
             say!("This machine is set up already.");
+        } else if !install.is_new {
+            say!("This machine has the settings of an earlier setup, but no data.");
         } else if let Some(outer) = machine.dir.as_deref().and_then(local::enclosing_chat) {
             warn(&format!(
                 "{} is inside the folder of another server, {}",
@@ -334,7 +348,7 @@ impl Installation {
             settings.check()?;
             authority_ranges(&settings)?;
             if self.is_new || self.changes.contains_key("listen") {
-                bind_listener(&settings.listen)?;
+                bind_listener(&settings.listen).map_err(with_advice_on_port)?;
             }
             if let (Some(chain), Some(key)) = (&settings.tls_cert, &settings.tls_key) {
                 PublicCertificate::open(chain, key)

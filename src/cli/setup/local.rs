@@ -3,12 +3,14 @@
 use std::io::IsTerminal as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use super::Installation;
 use super::installation::PACKAGE_FOLDER;
 use crate::cli::args::ConnectArgs;
 use crate::cli::connect::named_cluster;
 use crate::cli::output::{note, quoted};
+use crate::cli::{compose, warn};
 use crate::config;
 use crate::error::StartError;
 
@@ -37,9 +39,47 @@ pub(in crate::cli) fn with_installation(args: &ConnectArgs) -> Result<ConnectArg
     Ok(args)
 }
 
+/// Warns once if the `discovered` servers are not those of the installation. Released scripts rely on discovery coming first.
+pub(in crate::cli) fn warn_if_passed_over(discovered: &[String]) {
+    static CHECK: Once = Once::new();
+    let used = format!("using {}, which has answered UDP discovery", discovered.join(","));
+    CHECK.call_once(|| match find() {
+        Ok(install) => {
+            let mut own = install.peers().into_iter().chain(install.get("advertise"));
+            if !own.any(|address| discovered.contains(&address)) {
+                warn(&format!(
+                    "{used}, and NOT the chat in {}; for that chat, add --connect {} --key-file {}",
+                    install.folder.display(),
+                    quoted(&install.local_address()),
+                    quoted(&install.key_file().to_string_lossy())
+                ));
+            }
+        }
+        Err(error) if named_folder().is_some() => warn(&format!("{used}; {error}")),
+        Err(_) => {}
+    });
+}
+
+/// The command that starts the installation's server, if that has one of the `addresses`.
+pub(in crate::cli) fn start_command(addresses: &[String]) -> Option<String> {
+    let install = find().ok().filter(|install| addresses.contains(&install.local_address()))?;
+    Some(if compose::is_used() {
+        "docker compose up --detach".into()
+    } else if install.is_package {
+        "systemctl start roundtable".into()
+    } else {
+        let command = if install.belongs_to_run() { "run" } else { "init" };
+        format!("roundtable {command} --dir {}", quoted(&install.folder.to_string_lossy()))
+    })
+}
+
+fn named_folder() -> Option<PathBuf> {
+    std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from)
+}
+
 fn find() -> Result<Installation, StartError> {
-    if let Some(named) = std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()) {
-        return Installation::inspect(Some(named.as_ref()))?.ok_or_else(|| {
+    if let Some(named) = named_folder() {
+        return Installation::inspect(Some(&named))?.ok_or_else(|| {
             StartError::Other(format!("ROUNDTABLE_DIR is {}, which has no chat", named.display()))
         });
     }

@@ -8,6 +8,8 @@ use clap::Args;
 
 use super::foreground::Foreground;
 use super::{FOUNDERS, Installation};
+use crate::cli::output::quoted;
+use crate::cli::warn;
 use crate::config::is_loopback;
 use crate::domain::NodeId;
 use crate::domain::content::certificate::name_at;
@@ -137,6 +139,24 @@ impl MachineArgs {
             install.set(flag, &path);
         }
         Ok(())
+    }
+
+    /// Warns if `--listen` came without `--advertise`, whose default does not lead there. The operator may forward the port.
+    pub(super) fn warn_of_dead_address(&self, install: &Installation) {
+        let listen = self.listen.as_ref().filter(|_| self.advertise.is_none() && install.is_new());
+        let Some((listen, advertised)) = listen.zip(install.get("advertise")) else { return };
+        let Ok(TypedAddress { port: Some(port), .. }) = TypedAddress::parse(listen) else { return };
+        let fitting = if is_loopback(listen) && !is_loopback(&advertised) {
+            listen.clone()
+        } else if port == self.port(install) {
+            return;
+        } else {
+            format!("{}:{port}", machine_name())
+        };
+        warn(&format!(
+            "the link and the tokens lead to {advertised}, but the server listens on {listen}; unless you forward that address, repeat init with --move --advertise {}",
+            quoted(&fitting)
+        ));
     }
 
     /// The files of a certificate that `install` does not have yet, by flag.

@@ -260,7 +260,7 @@ fn finish(
     });
     let trusted = trust::await_held(&own).map(drop).map_err(StartError::from);
     settle(install, key, &own)?;
-    invite_servers(&own, key)?;
+    invite_servers(install, &own, key)?;
     let outcome = conclude(install, &own);
     taken.and(trusted).and_then(|()| places::confirm(install, &own)).map(|()| outcome)
 }

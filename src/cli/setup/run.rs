@@ -17,21 +17,27 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 
 use super::foreground::Foreground;
 use super::installation::{RUN_FLAGS, unusable, write};
-use super::{InitArgs, Installation, JoinArgs, JoinOptions, LOOK, init, join, start};
+use super::{InitArgs, Installation, JoinArgs, JoinOptions, LOOK, init, join, own_server, start};
 use crate::cli::args::offline::Choice;
 use crate::cli::certificates::DomainArgs;
+use crate::cli::connect::Servers;
 use crate::cli::environment::variable_of;
+use crate::cli::explain::ask_everyone;
 use crate::cli::join_token::JoinToken;
 use crate::cli::output::say;
 use crate::cli::{Outcome, complain, interrupted, warn};
+use crate::client::fetch_status;
 use crate::config::given::Given;
 use crate::error::StartError;
+use crate::explain::recovered::superseded;
 use crate::input::yes_or_no;
 use crate::storage::files::if_present;
 use crate::threads::Threads;
 
 /// The settings of a server that `init` and `join` decide.
 const FIXED: [&str; 6] = ["key", "data", "design", "bootstrap-expect", "recover", "config"];
+
+const HOW_TO_JOIN: &str = "to join, stop the server, move that folder away, and start again";
 
 const EXAMPLES: &str = "\
 The first start does what init does, or with a token what join does. A later start applies the
@@ -85,6 +91,10 @@ impl RunArgs {
             Some((flag.get_long()?.into(), values.join(",")))
         });
         self.flags = given.collect();
+    }
+
+    fn token(&self) -> Option<JoinToken> {
+        self.join_token.as_ref()?.parse().ok()
     }
 
     /// The options of an `init` that brings `install` from the `applied` flags to the present ones.
@@ -141,7 +151,13 @@ fn supervise(args: RunArgs, server: &Foreground, signal: &Receiver<()>) -> Resul
 }
 
 fn bring_up(args: &RunArgs) -> Result<Installation, StartError> {
-    let set_up = set_up(args, Installation::of_machine(&args.init.machine)?);
+    let install = Installation::of_machine(&args.init.machine)?;
+    if let Some(key) = install.key()?.filter(|_| !install.is_new())
+        && own_server(&install, &key)?.ask(|address, tls| fetch_status(address, "", tls)).is_ok()
+    {
+        return Err(StartError::Other("this machine's server runs already; stop it first".into()));
+    }
+    let set_up = set_up(args, install);
     let install = Installation::of_machine(&args.init.machine)?;
     if let Err(error) = set_up {
         if !install.has_data() {
@@ -150,12 +166,27 @@ fn bring_up(args: &RunArgs) -> Result<Installation, StartError> {
         complain(&error);
         warn("the setup is not complete; the next start repeats it");
     }
-    start_existing(&install).map(|()| install)
+    let own = start_existing(&install)?;
+    if args.token().is_some_and(|token| is_of_successor(&token, &own)) {
+        warn(&format!(
+            "the join token is NOT used, because {} has the chat from before a recovery; {HOW_TO_JOIN}",
+            install.folder.display()
+        ));
+    }
+    Ok(install)
 }
 
-fn start_existing(install: &Installation) -> Result<(), StartError> {
+/// Whether the servers in `token` have recovered the chat of the `own` server. Both chats have the same key.
+fn is_of_successor(token: &JoinToken, own: &Servers) -> bool {
+    let status = own.ask(|address, tls| fetch_status(address, "", tls));
+    let (Ok(old), Ok(others)) = (status, token.servers()) else { return false };
+    let answers = ask_everyone(others.addresses, own.tls.as_ref());
+    answers.iter().flat_map(|answer| &answer.status).any(|new| superseded(&old, new).is_some())
+}
+
+fn start_existing(install: &Installation) -> Result<Servers, StartError> {
     let missing = || unusable(&install.key_file())(std::io::ErrorKind::NotFound.into());
-    start(install, &install.key()?.ok_or_else(missing)?).map(drop)
+    start(install, &install.key()?.ok_or_else(missing)?)
 }
 
 /// Runs `init` or `join` if the table of the module asks for it. Both lock the folder themselves.
@@ -166,10 +197,9 @@ fn set_up(args: &RunArgs, install: Installation) -> Result<(), StartError> {
     if !install.has_data() {
         if_present(std::fs::remove_file(&record)).map_err(unusable(&record))?;
     }
-    let token = args.join_token.as_ref().and_then(|token| token.parse::<JoinToken>().ok());
-    if token.zip(install.key()?).is_some_and(|(token, key)| !token.is_of(&key)) {
+    if args.token().zip(install.key()?).is_some_and(|(token, key)| !token.is_of(&key)) {
         return Err(StartError::Usage(format!(
-            "the join token does not fit the key of the chat in {}; remove the token, or join with an empty folder or volume",
+            "the join token does not fit the key of the chat in {}, so this machine has NOT joined; to keep that chat, remove the token; {HOW_TO_JOIN}",
             install.folder.display()
         )));
     }

@@ -71,6 +71,6 @@ pub(super) fn begin(
     super::settle(&mut install, key, &own)?;
 
     super::patiently(|| link((&own, name), (&first, &Name::of_old(FIRST_NAME))))?;
-    super::invite_servers(&own, key)?;
+    super::invite_servers(&install, &own, key)?;
     Ok(super::conclude(&install, &own))
 }

@@ -139,7 +139,7 @@ impl Rules {
     }
 
     /// The name and the text of each. Equal values have equal texts.
-    pub(super) fn texts(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn texts(&self) -> Vec<(&'static str, String)> {
         let (bytes, age) = (|it| Retain::Bytes(it).to_string(), |it| Retain::Age(it).to_string());
         let or_none = |text: Option<String>| text.unwrap_or_else(|| NONE.into());
         let mut rooms: Vec<_> =

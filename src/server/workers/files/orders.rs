@@ -9,6 +9,7 @@ use crate::domain::ClusterId;
 use crate::domain::content::operation::{Order, Progress, Task};
 use crate::objects::generations::Backups;
 use crate::objects::{BackupPlan, Objects, try_writing};
+use crate::server::settings::Retain;
 
 /// How often a thread looks for an order.
 pub(super) const ORDER_INTERVAL: Duration = Duration::from_millis(200);
@@ -117,7 +118,11 @@ impl FileService<'_> {
             let backups = self.backups_in(plan);
             if !backups.of_cluster(old)?.is_empty() {
                 backups.replace(own, old, now_ms())?;
-                taken.push(format!("the backups of {old} in {}, which it deletes after --backup-keep times --backup-every", plan.to));
+                taken.push(format!(
+                    "the backups of {old} in {}, which it deletes after {}",
+                    plan.to,
+                    Retain::Age(plan.reach())
+                ));
             }
             self.note_other_chats(plan, own)?;
         }

@@ -204,7 +204,7 @@ impl Kept {
 impl FileService<'_> {
     /// A sentence about the backups that are older than `plan` reaches back. Those of the last hour are as good as the ones that replace them.
     fn backups_pushed_out(&self, plan: &BackupPlan) -> Option<String> {
-        let reach = plan.every.saturating_mul(plan.keep.try_into().unwrap_or(u32::MAX));
+        let reach = plan.reach();
         let oldest_ms = super::orders::now_ms()
             .saturating_sub(reach.max(Duration::from_secs(3600)).as_millis() as u64);
         let listed = self.backups_in(plan).of_cluster(self.cluster()?).ok()?;
