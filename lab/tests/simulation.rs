@@ -230,6 +230,8 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
         (38, "an acknowledgement overtook the message on a new connection"),
         (488, "a copy that had fallen behind was not compared again before a join"),
         (492, "the same, and the joining client wrote without its past"),
+        (8_200_374, "a user who was sent away for an old room counted against the new one"),
+        (8_201_870, "the ring counted as recovered while an election still ran"),
     ];
     for (seed, _) in table {
         run_seeds(*seed..seed + 1, &Options::default());

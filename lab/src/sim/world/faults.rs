@@ -6,7 +6,7 @@ use super::super::person::Stay;
 use super::super::plan::{Class, Fault, FaultKind, Plan};
 use super::{Stage, World};
 use roundtable::domain::NodeId;
-use roundtable::server::{Design, ServerNode};
+use roundtable::server::{Design, ServerNode, ServerState};
 
 /// How often to check whether the next fault is due, or whether the cluster has recovered.
 const LOOK: Micros = 100 * MS;
@@ -360,6 +360,10 @@ impl World {
             }
             if node.leader_id().is_none() || node.leader_id() != leader {
                 return Some(format!("{} follows {:?}", machine.id, node.leader_id()));
+            }
+            // A server of the ring names its last leader during an election.
+            if self.design == Design::Ring && node.state() == ServerState::ElectionInProgress {
+                return Some(format!("{} is in an election", machine.id));
             }
             if !node.is_ready() {
                 return Some(format!("{} accepts no clients", machine.id));

@@ -115,8 +115,9 @@ impl World {
         match &cut.awaited {
             Awaited::Leaders => {
                 self.plan.rooms.push(NEW_ROOM.into());
-                cut.awaited =
-                    Awaited::Entering(self.users().map(|it| self.server_of(it)).collect());
+                cut.awaited = Awaited::Entering(
+                    self.users().map(|host| self.settled_server_of(host)).collect(),
+                );
                 self.users().for_each(|host| self.enter(host, NEW_ROOM, u32::MAX));
             }
             Awaited::Entering(servers) => {
@@ -136,6 +137,21 @@ impl World {
                 self.end_lasting_cut(cut.number);
             }
         }
+    }
+
+    /// The server of the user at `host`, unless the user is still resuming a room there. A server beyond the cut may lack messages that
+    /// the user has seen, and then has to send the user away.
+    fn settled_server_of(&mut self, host: Host) -> Option<Host> {
+        let (person, mut resuming) = (self.person(host), BTreeSet::new());
+        for (_, act) in &person.record.acts {
+            match act {
+                Act::Asked { room, history: None } => _ = resuming.insert(room),
+                Act::Joined { room, .. } | Act::Left { room, .. } => _ = resuming.remove(room),
+                _ => {}
+            }
+        }
+        let is_settled = resuming.is_empty();
+        self.server_of(host).filter(|_| is_settled)
     }
 
     fn end_lasting_cut(&mut self, number: usize) {
