@@ -309,7 +309,10 @@ impl WebGateway {
     fn answer(&self, head: &Head, status: &ClusterStatus) -> Response {
         let request = &head.request;
         let of_chat = status.operation.chat_url.as_deref().map(hosts::name_in);
-        let names: Vec<_> = self.names.iter().cloned().chain(of_chat.map(String::from)).collect();
+        let mut names = self.names.clone();
+        names.extend(of_chat.map(String::from));
+        // A member that died before this server started is not among the servers, but its pages come here.
+        names.extend(status.operation.unmet_members.iter().map(ToString::to_string));
         let hosts =
             KnownHosts { names: &names, servers: &status.servers, needs_tls: self.needs_tls };
         if let Err(reason) = self.check(&hosts, request) {

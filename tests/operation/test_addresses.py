@@ -1,8 +1,10 @@
 """A data folder knows its cluster: the members' addresses, and the chat-wide flags of `init`."""
 
+import contextlib
 import json
 
 from tests.harness.bots import Bot
+from tests.harness.browser import DIRECT
 from tests.harness.machines import MachineCase, run, tokens_in
 from tests.harness.servers import free_port, until
 
@@ -16,7 +18,27 @@ def settings_of(machine):
     return {row["name"]: row["value"] for row in rows}
 
 
+def authority_of(machine):
+    with DIRECT.open(f"http://{machine.address}/certificate/authority.crt") as answer:
+        return answer.read()
+
+
 class Addresses(MachineCase):
+    def test_after_a_power_cut_a_dead_machine_keeps_its_pages_and_its_place_in_the_authority(self):
+        first, second, third = self.found(self.machines(3))
+        bot, authority = Bot(first, "bot"), authority_of(third)
+        for machine in (first, second, third):
+            machine.close()
+        first.boot()
+        second.boot()
+        for machine in (first, second):
+            until("the majority is back", machine.is_ready)
+            self.assertEqual(authority_of(machine), authority)
+            for address, status in ((third.address, 426), ("stranger.test", 403)):
+                with contextlib.closing(bot.connect(machine)) as connection:
+                    connection.request("GET", "/ws", headers={"Origin": f"https://{address}"})
+                    self.assertEqual(connection.getresponse().status, status)
+
     def test_a_majority_of_folders_needs_no_peers_also_after_snapshots(self):
         *old, new = self.machines(4)
         first, second, third = self.found(old)

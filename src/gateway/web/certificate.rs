@@ -29,7 +29,13 @@ pub(super) fn answer(
         let text = "There is nothing to install: this server has a public certificate, or does not use TLS.";
         return Response::text(404, text.into());
     };
-    let addresses = status.servers.iter().filter_map(|server| split_address(&server.address).ok());
+    // The fingerprint must not change when a server restarts while a member is down.
+    let addresses = status
+        .servers
+        .iter()
+        .map(|server| &server.address)
+        .chain(&status.operation.unmet_members)
+        .filter_map(|address| split_address(address).ok());
     let offer = match private.offer(addresses.map(|(host, _)| host)) {
         Ok(offer) => offer,
         Err(error) => return Response::text(503, format!("cannot create a certificate: {error}")),
