@@ -110,6 +110,26 @@ class Moves(TeamCase):
         self.assertEqual(links, [cluster.url() + "certificate", cluster.url(1), cluster.url(2)])
         page.screenshot("cannot-move")
 
+    def test_the_page_of_a_server_that_has_moved_names_a_new_address(self):
+        cluster = self.cluster(LOCAL)
+        page = self.browser(cluster.url())
+        page.log_in("alice")
+        page.wait_until_installed()
+        self.at_home(cluster, page)
+        home = cluster.servers[0]
+        home.kill()
+        moved = cluster.servers[0] = Server("n1", "127.0.0.5", cluster.folder)
+        moved.flags = home.flags
+        moved.start()
+        cluster.wait(moved)
+        page.reload()
+        page.wait_for("#risk", "The chat has left this address.")
+        page.screenshot("address-gone")
+        page.go(page.js("return document.querySelector('#risk a').href"))
+        page.log_in("bob")
+        page.say("at the new address")
+        self.assertFalse(page.shows("#risk"))
+
     def test_a_server_that_was_added_later_is_found_at_its_ipv6_address(self):
         cluster = self.cluster(["127.0.0.1"])
         page = self.browser(cluster.url())

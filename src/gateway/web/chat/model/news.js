@@ -26,7 +26,8 @@
  * @property {{id: string, room?: Room, code: string, reason: string}} closed the servers do not let the user into a room
  * @property {{room: Room, by: string, user: string, reason: string}} kicked
  * @property {{id: string, reason: string}} followRefused
- * @property {{here: string, blocked: {id: string, address: string}[]}} reach the living servers that this browser cannot reach
+ * @property {{here: {id: string, address: string}, blocked: {id: string, address: string}[], isAddressGone: boolean}} reach
+ *   the living servers that this browser cannot reach
  */
 
 /** @typedef {{[Type in keyof News]: (details: News[Type]) => unknown}} Listeners */

@@ -1,6 +1,7 @@
 // Finds out whether this browser could move to the other servers, before it has to.
 //
 // A server counts as blocked if a connection to it failed, and the cluster says after that that it is alive.
+// Servers refuse the page of an address that the chat has given up, because somebody else may own that address now.
 
 import { HOME, isReachable } from "./dial.js";
 import { facts } from "./served.js";
@@ -37,7 +38,9 @@ export class Reach {
     const blocked = others.filter(({ address }) => this.#failed.has(address));
     // A failure to reach a dead server says nothing about this browser.
     this.#failed = new Set(blocked.map(({ address }) => address));
-    publish("reach", { here: session.server, blocked });
+    const hasMoved = this.#failed.has(HOME) || (blocked.length > 0 && !servers.some(({ id }) => id === homeId));
+    const isAddressGone = hasMoved && ![session, ...servers].some(({ address }) => address === HOME);
+    publish("reach", { here: { id: session.server, address: session.address }, blocked, isAddressGone });
     const changes = await Promise.all(others.map(({ address }) => this.#try(address)));
     if (changes.includes(true)) this.ask();
   }

@@ -96,5 +96,5 @@ export const newsView = {
   closed: onClosed,
   kicked: ({ room, by, user, reason }) => say(`${isolated(nameOf(by))} removed ${isolated(nameOf(user))} from ${room.title}. ${isolated(reason)}`),
   followRefused: ({ id, reason }) => warn(`#${labelOf(id)}: ${reason}`),
-  reach: async ({ here, blocked }) => showRisk(here, blocked, await isUntrusted),
+  reach: async (reach) => showRisk(reach, await isUntrusted),
 };

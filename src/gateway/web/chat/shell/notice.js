@@ -35,7 +35,7 @@ export const clearWarning = () => timer && $("notice").className === "warning" &
 
 const link = (href, text) => element("a", { href, target: "_blank", rel: "noopener" }, text);
 const linkTo = ({ id, address }) => link(`${location.protocol}//${address}/`, `Open ${knowsServers() ? id : address}`);
-const installLink = () => link("certificate", "Install the team’s certificate");
+const installLink = ({ address }) => link(`//${address}/certificate`, "Install the team’s certificate");
 const spaced = (links) => links.flatMap((one) => [" ", one]);
 
 // There is no connection, until the next notice. `why` is a sentence, and `others` are servers that the user can try by hand.
@@ -61,15 +61,17 @@ function stand(parts) {
 }
 
 // `blocked` are living servers that this browser cannot reach from `here`. `isUntrusted` says that it only tolerates the certificate.
-export function showRisk(here, blocked, isUntrusted) {
-  const mend = facts.authority === "yes" && location.protocol === "https:" ? [installLink()] : [];
-  if (blocked.length > 0 && !knowsServers()) {
+export function showRisk({ here, blocked, isAddressGone }, isUntrusted) {
+  const mend = facts.authority === "yes" && location.protocol === "https:" ? [installLink(here)] : [];
+  if (isAddressGone) {
+    stand([element("b", {}, "The chat has left this address."), " Log in at a new one, and bookmark it. ", linkTo(here)]);
+  } else if (blocked.length > 0 && !knowsServers()) {
     const cause = isUntrusted ? " It does not trust their certificates." : " Please tell your admin.";
     stand([element("b", {}, "If a server stops, this browser cannot move to the others."), cause, ...spaced([...mend, ...blocked.map(linkTo)])]);
   } else if (blocked.length > 0) {
     const names = new Intl.ListFormat("en", { type: "disjunction" }).format(blocked.map(({ id }) => id));
     const cause = isUntrusted ? "It does not trust their certificates." : "A certificate, a firewall or a server’s --web-host is in the way.";
-    stand([element("b", {}, `If ${here} stops, this browser cannot move to ${names}.`), ` ${cause}`, ...spaced([...mend, ...blocked.map(linkTo)])]);
+    stand([element("b", {}, `If ${here.id} stops, this browser cannot move to ${names}.`), ` ${cause}`, ...spaced([...mend, ...blocked.map(linkTo)])]);
   } else if (isUntrusted) {
     stand([element("b", {}, "This browser does not trust the certificate."), " The chat will not open while its server is down.", ...spaced(mend)]);
   } else stand([]);
