@@ -17,12 +17,15 @@ services:
       ROUNDTABLE_DIR: /data/chat
       # Messages then advise lines of .env instead of flags.
       ROUNDTABLE_COMPOSE: "yes"
+      # For a warning if the chat's address has another port.
+      PUBLIC_PORT: ${PUBLIC_PORT:-443}
+      PRIVATE_PORT: ${PRIVATE_PORT:-7001}
       # For the health check, and for: docker compose exec chat roundtable ...
       ROUNDTABLE_CONNECT: 127.0.0.1:7001
       ROUNDTABLE_KEY_FILE: /data/chat/cluster.key
       # `backups try` needs as much space as the chat's history.
       TMPDIR: /data
-    # A chat with a domain uses the first port, and any other chat the second.
+    # With a domain, the chat uses the first port. Without a domain, it uses the second.
     ports:
       - ${PUBLIC_PORT:-443}:7001
       - ${PRIVATE_PORT:-7001}:7001

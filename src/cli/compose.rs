@@ -28,6 +28,21 @@ pub(super) fn is_used() -> bool {
     std::env::var_os(VARIABLE).is_some()
 }
 
+/// Warns if Compose does not publish the `advertised` port. The operator may forward that port.
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+pub(super) fn warn_if_unpublished(advertised: u16) {
+    let published = ["PUBLIC_PORT", "PRIVATE_PORT"]
+        .map(|name| std::env::var(name).ok()?.rsplit(':').next()?.parse::<u16>().ok());
+    if let [Some(public), Some(private)] = published
+        && is_used()
+        && ![public, private].contains(&advertised)
+    {
+        super::warn(&format!(
+            "links and tokens lead to port {advertised}, but PUBLIC_PORT is {public} and PRIVATE_PORT is {private}; unless you forward port {advertised}, put a published port into --advertise"
+        ));
+    }
+}
+
 /// `advice` as the operator of this process can follow it.
 pub(super) fn adapted(advice: &str) -> String {
     if !is_used() {

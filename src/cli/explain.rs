@@ -53,7 +53,10 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let must_act = findings.iter().any(NamedFinding::needs_action);
     let findings: Vec<_> = findings.into_iter().map(NamedFinding::unnamed).collect();
     let text = match args.format {
-        Format::Text => super::compose::adapted(&text_of(&findings, Style::of_output())),
+        Format::Text => text_of(&findings, Style::of_output())
+            .split_inclusive('\n')
+            .map(super::compose::adapted)
+            .collect(),
         Format::Json => json_line(&findings),
     };
     show!("{text}");

@@ -8,8 +8,7 @@ use crate::domain::content::operation::Ownership;
 
 const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads there, deletes nothing, and keeps new files on its disks.";
 const ORDERS: &str = "It orders the certificates, so this chat gets no new ones.";
-const HAS_BACKUPS: &str =
-    "Its backups in the place of --backup-to stay, and a restore may ask which chat you mean.";
+const HAS_BACKUPS: &str = "Its backups stay beside this chat's, and a restore may ask which chat you mean. A chat from before a restore or a recovery counts as another one.";
 const HAS_TAKEN_OVER: &str =
     "It has taken over this chat's backups, so a restore would choose that chat.";
 

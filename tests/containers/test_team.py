@@ -65,7 +65,7 @@ class Host:
         self.follow("Start the chat")
         log = until("the setup ends", lambda: re.search(r"(?s)\A.*he setup is .*", self.run("docker compose logs chat")), PATIENCE)[0]
         assert "The setup is complete." in log, log
-        assert not re.search(r"export |roundtable (join|init)|--authority-for", log), log
+        assert not re.search(r"export |roundtable (join|init)|--authority-for|a published port", log), log
         return log
 
     def join_despite_data(self):

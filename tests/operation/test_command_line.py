@@ -5,6 +5,7 @@ import re
 import socket
 import subprocess
 from pathlib import Path
+from unittest import mock
 
 from tests.harness.machines import MachineCase, run, tokens_in
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, ROOT, listens, until
@@ -62,6 +63,11 @@ class CommandLine(MachineCase):
         machine.close()
         self.supervise(machine, "setup is not complete", backup_to="nas:/chat")
         until("the server runs", machine.is_ready)
+
+    def test_run_warns_of_a_port_that_compose_does_not_publish(self):
+        (machine,) = self.machines(1)
+        with mock.patch.dict(ENV, PUBLIC_PORT="127.0.0.1:443", PRIVATE_PORT="444"):
+            self.supervise(machine, f"port {machine.port}, put a published port into ROUNDTABLE_ADVERTISE", compose="yes")
 
     def test_run_reports_a_token_of_another_chat(self):
         first, second = self.machines(2)

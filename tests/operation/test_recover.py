@@ -83,7 +83,9 @@ class Recover(MachineCase):
         first.back_up()
         first.wipe()
         second.wipe()
-        self.assertRegex(recover(third, "--yes").stdout, "newest backup in .*will be used")
+        printed = recover(third, "--yes").stdout
+        self.assertRegex(printed, "newest backup in .*will be used")
+        self.assertIn("NEW fingerprint", printed)
         self.assertEqual(bot.texts(third, "lobby"), ["early", "late"])
         settings = [json.loads(line) for line in third.operate("settings", "--format", "json").stdout.splitlines()]
         self.assertEqual([row["value"] for row in settings if row["name"] == "backup-to"], [str(place)])

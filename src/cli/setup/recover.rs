@@ -80,8 +80,11 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         .filter(|status| status.node != id)
         .try_for_each(|other| must_be_stopped(other, &newest))?;
     plan_for(&newest).carry_out(args.consent, &own, || {
+        let authority = trust::fingerprint(&own);
         replace_data(&mut install, &key, &newest)?;
-        finish(&mut install, &key, newest.cluster)
+        let finished = finish(&mut install, &key, newest.cluster);
+        trust::report_change(authority, &own);
+        finished
     })
 }
 
@@ -261,6 +264,9 @@ fn finish(
     let trusted = trust::await_held(&own).map(drop).map_err(StartError::from);
     settle(install, key, &own)?;
     invite_servers(install, &own, key)?;
+    say!(
+        "\nIf you can, give the new machines the ids and addresses of the lost ones. Otherwise, people who open the chat at a lost address need a new one."
+    );
     let outcome = conclude(install, &own);
     taken.and(trusted).and_then(|()| places::confirm(install, &own)).map(|()| outcome)
 }

@@ -25,11 +25,12 @@ use crate::cli::environment::variable_of;
 use crate::cli::explain::ask_everyone;
 use crate::cli::join_token::JoinToken;
 use crate::cli::output::say;
-use crate::cli::{Outcome, complain, interrupted, warn};
+use crate::cli::{Outcome, complain, compose, interrupted, warn};
 use crate::client::fetch_status;
 use crate::config::given::Given;
 use crate::error::StartError;
 use crate::explain::recovered::superseded;
+use crate::input::address::TypedAddress;
 use crate::input::yes_or_no;
 use crate::storage::files::if_present;
 use crate::threads::Threads;
@@ -159,6 +160,11 @@ fn bring_up(args: &RunArgs) -> Result<Installation, StartError> {
     }
     let set_up = set_up(args, install);
     let install = Installation::of_machine(&args.init.machine)?;
+    if let Some(port) =
+        install.get("advertise").and_then(|address| TypedAddress::parse(&address).ok()?.port)
+    {
+        compose::warn_if_unpublished(port);
+    }
     if let Err(error) = set_up {
         if !install.has_data() {
             return Err(error);
