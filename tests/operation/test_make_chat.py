@@ -53,6 +53,7 @@ class MakeChat(unittest.TestCase):
         script, screen = self.run_until_ready()
         [code] = re.findall(rf"http://127.0.0.1:{self.ports[0]}/#invitation=admin:(\S+)", screen())
         self.assertLess(len(screen().splitlines()), 11, screen())
+        self.assertIn("admin", subprocess.check_output(re.search("like this: (.*)", screen())[1].rsplit(" ", 4), env=ENV, text=True))
         server = Server("n1", "127.0.0.1", self.folder, self.ports[0])
         self.assertRaises(AssertionError, Client, server, "stranger")
         with socket.create_connection((server.ip, server.port)) as connection:
