@@ -16,8 +16,8 @@ from tests.harness.servers import ENV, PROGRAM, free_port, listens, until
 SECRET = "secret-of-the-test-store"
 
 
-def run(*words, code=0, program=PROGRAM, stdin=subprocess.DEVNULL):
-    done = subprocess.run([program, *words], stdin=stdin, capture_output=True, text=True, env=ENV, check=False, timeout=600)
+def run(*words, code=0, program=None, stdin=subprocess.DEVNULL):
+    done = subprocess.run([program or PROGRAM, *words], stdin=stdin, capture_output=True, text=True, env=ENV, check=False, timeout=600)
     assert code in (None, done.returncode), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     return done
 
@@ -32,10 +32,10 @@ class Machine:
         self.port, self.folder = free_port(self.ip), folder / self.name
         self.address, self.key, self.data = f"{self.ip}:{self.port}", self.folder / "cluster.key", self.folder / "data"
 
-    def set_up(self, *words, code=0, program=PROGRAM):
+    def set_up(self, *words, code=0, program=None):
         return run(*words, "--dir", self.folder, "--id", self.name, "--advertise", self.address, code=code, program=program)
 
-    def operate(self, *words, code=0, program=PROGRAM):
+    def operate(self, *words, code=0, program=None):
         return run(*words, "--connect", self.address, "--key-file", self.key, code=code, program=program)
 
     def begin(self, *words):
