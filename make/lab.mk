@@ -67,7 +67,7 @@ backup-bench: ## measure backups and restores of 100 and 1,000 MiB; BINARY=PATH 
 	$(if $(BINARY),,cargo build --locked --release)
 	PROGRAM='$(or $(BINARY),$(or $(CARGO_TARGET_DIR),target)/release/roundtable)' $(PYTHON) tests.operation.bench_backups
 
-fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
+fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install --locked cargo-fuzz
 	@for target in $$(cargo fuzz list); do \
 	  mkdir -p fuzz/corpus/$$target && \
 	  cargo fuzz run --dev --sanitizer none $$target fuzz/corpus/$$target fuzz/inputs/$$target -- \
