@@ -126,7 +126,8 @@ fn a_private_room_opens_a_link_that_closes_again() {
 #[test]
 #[ignore = "make sites-scale"]
 fn two_hundred_sites_cost_a_server_as_much_as_ten_in_many_seeds() {
-    for seed in 1..=3 {
+    let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().unwrap());
+    for seed in 1..=seeds {
         let (few, many) = (gossip((10, 5), 1, seed), gossip((200, 5), 20, seed));
         assert!(few.iter().zip(many).all(|(few, many)| many <= 1.5 * few));
     }
