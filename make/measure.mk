@@ -50,7 +50,7 @@ timers-bench: ## compare the time of a write and the memory with 100,000 waiting
 	@cargo build --profile $(PROFILE) --locked
 	MALLOC_ARENA_MAX=2 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.timers_bench
 
-sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32; SEEDS=3 adds two seeds
+sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32; SEEDS=3 runs three seeds
 	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture
 
 sites-bench: ## time nine servers in three distant sites, and cut them apart for a minute while browsers chat
