@@ -27,9 +27,9 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
     let status = servers.ask(|address, tls| fetch_status(address, "", tls))?;
     let mut fingerprints = BTreeSet::new();
-    for server in &status.servers {
-        let address = visible(&server.address);
-        match fingerprint_at(&server.address, servers.tls.as_ref()) {
+    for server in status.addresses() {
+        let address = visible(server);
+        match fingerprint_at(server, servers.tls.as_ref()) {
             Ok(Some(fingerprint)) => {
                 say!("http://{address}/certificate  {fingerprint}");
                 fingerprints.insert(fingerprint);

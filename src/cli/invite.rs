@@ -56,7 +56,7 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let failed = |error| StartError::Other(format!("cannot use the key: {error}"));
     let fingerprint = Authority::new(&key).map_err(failed)?.fingerprint();
     let status = Servers::find(args)?.ask(|address, tls| fetch_status(address, "", tls))?;
-    let servers: Vec<&str> = status.servers.iter().map(|server| &*server.address).collect();
+    let servers: Vec<&str> = status.addresses().map(|address| &**address).collect();
     say!("{}", visible(&invitation(&servers, fingerprint)));
     if let Some(own) =
         status.servers.iter().find(|it| it.id == status.node && cfg!(feature = "web"))
@@ -87,6 +87,12 @@ fn invite_server(servers: &Servers, key: &Key, lasts: Duration) -> Result<Outcom
     note!("{task} secret: it gives the cluster's key to the first who uses it.");
     for dead in status.servers.iter().filter(|server| server.state == Liveness::Dead) {
         note!("{0} is down. If the new machine takes its place, add: {replace}{0}", dead.id);
+    }
+    for address in &status.operation.unmet_members {
+        note!(
+            "The server at {} is down. If the new machine takes its place, add {replace}ID with the id that `roundtable explain` shows.",
+            visible(address)
+        );
     }
     say!("{}", token.line());
     Ok(Outcome::Done)

@@ -70,7 +70,7 @@ impl JoinToken {
             ask::<Enrolment>(address, &request, tls)?;
             fetch_status(address, "", tls)
         })?;
-        let addresses = status.servers.iter().map(|it| it.address.to_string()).collect();
+        let addresses = status.addresses().map(ToString::to_string).collect();
         Ok(Self {
             secret,
             fingerprint: Authority::new(key).map_err(no_tls)?.fingerprint(),

@@ -38,6 +38,11 @@ class Addresses(MachineCase):
                 with contextlib.closing(bot.connect(machine)) as connection:
                     connection.request("GET", "/ws", headers={"Origin": f"https://{address}"})
                     self.assertEqual(connection.getresponse().status, status)
+        self.assertIn(third.address, first.operate("invite").stdout)
+        self.assertIn(f"{third.address} does not answer", first.operate("invite", "--authority").stderr)
+        invitation = first.operate("invite", "--server")
+        self.assertIn(third.address, tokens_in(invitation)[0])
+        self.assertIn(f"{third.address} is down", invitation.stderr)
 
     def test_a_majority_of_folders_needs_no_peers_also_after_snapshots(self):
         *old, new = self.machines(4)

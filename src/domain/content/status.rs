@@ -109,6 +109,11 @@ impl ClusterStatus {
         let sentence = self.order.as_ref()?.waits_for.as_deref()?;
         Some((Cause::received(self.wait_cause, sentence), sentence))
     }
+
+    /// The addresses of the servers, then those of members that have been down since the answering server started.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
+        self.servers.iter().map(|server| &server.address).chain(&self.operation.unmet_members)
+    }
 }
 
 /// Pushes, in [`ClusterStatus`].

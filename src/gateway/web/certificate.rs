@@ -30,12 +30,7 @@ pub(super) fn answer(
         return Response::text(404, text.into());
     };
     // The fingerprint must not change when a server restarts while a member is down.
-    let addresses = status
-        .servers
-        .iter()
-        .map(|server| &server.address)
-        .chain(&status.operation.unmet_members)
-        .filter_map(|address| split_address(address).ok());
+    let addresses = status.addresses().filter_map(|address| split_address(address).ok());
     let offer = match private.offer(addresses.map(|(host, _)| host)) {
         Ok(offer) => offer,
         Err(error) => return Response::text(503, format!("cannot create a certificate: {error}")),
