@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Instant;
 
+use crate::domain::content::settings::Report;
 use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome, Wishes};
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
@@ -201,4 +202,9 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     /// Adds to `status` what the design knows about the server and each listed room, such as its replicas and number of
     /// messages.
     fn describe(&self, core: &Core, status: &mut ClusterStatus);
+
+    /// The chat's settings for a status, if the design stores them.
+    fn settings_report(&self, _core: &Core) -> Option<Report> {
+        None
+    }
 }

@@ -12,6 +12,7 @@ use super::queries::describe_room;
 use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
 use super::{LogEngine, is_used, keep_while_used, settings, sites};
+use crate::domain::content::settings::Report;
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
     OrderStatus, Position, Presence, Release, Rule, Welcome, Wishes,
@@ -337,6 +338,10 @@ impl Engine for LogEngine {
         DesignView::Log { log: self.log.view(now) }
     }
 
+    fn settings_report(&self, core: &Core) -> Option<Report> {
+        settings::describe(self, core)
+    }
+
     fn describe(&self, core: &Core, status: &mut ClusterStatus) {
         status.storage = Some(Overview(&self.storage).storage_status());
         let waits_for = self.waits_for();
@@ -354,9 +359,9 @@ impl Engine for LogEngine {
         status.limits.insert("accounts".into(), accounts);
         super::services::certificates::describe(self, core, status);
         self.services.describe(&self.storage, status);
-        status.operation.settings = settings::describe(self, core);
-        let mail = status.operation.settings.as_ref().and_then(|report| report.mail.as_ref());
-        status.operation.mail_fails = mail.map(|mail| mail.fault.is_some());
+        if core.settings.outside.is_some() {
+            status.operation.mail_fails = super::services::mail::fails(self, core);
+        }
         status.operation.takes_guests = core.settings.guests_of_chat;
         status.operation.is_registration_open = core.settings.is_registration_open;
         status.operation.sites = sites::describe(self);

@@ -98,6 +98,9 @@ impl ServerNode {
         if matches!(reader, Some(Reader::Session(_))) {
             hide_digest(&mut status);
             hide_refusals(&mut status, u64::MAX);
+        } else if reader.is_some() {
+            // Not for sessions: every page asks for the status, and its thread would keep 8 KiB more of stack.
+            status.operation.settings = self.engine.settings_report(&self.core);
         }
         let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
         if matches!(reader, Some(Reader::Stranger)) && !conn_ip.is_some_and(|it| it.is_loopback()) {
@@ -132,7 +135,9 @@ impl ServerNode {
 
     /// The status, with the first rooms after the name `after`.
     pub(crate) fn status_for_operator(&self, after: &str, step: &Step) -> ClusterStatus {
-        self.status_for(Reader::Operator, after, step)
+        let mut status = self.status_for(Reader::Operator, after, step);
+        status.operation.settings = self.engine.settings_report(&self.core);
+        status
     }
 
     fn status_for(&self, reader: Reader, after: &str, step: &Step) -> ClusterStatus {
@@ -148,6 +153,7 @@ impl ServerNode {
         let hidden_rooms = Some(self.count_rooms() as u64);
         let mut status = ClusterStatus { hidden_rooms, ..self.status_with(Vec::new(), step) };
         // Some findings follow from the settings, which are hidden next.
+        status.operation.settings = self.engine.settings_report(&self.core);
         status.operation.findings = own_findings(&status);
         hide_digest(&mut status);
         hide_refusals(&mut status, u64::MAX);
@@ -177,7 +183,7 @@ impl ServerNode {
         knows_messages && is_empty && !self.core.config.rooms.contains(&room.room_id)
     }
 
-    /// The status, with these rooms.
+    /// The status, with these rooms and without the settings.
     fn status_with(&self, rooms: Vec<RoomStatus>, step: &Step) -> ClusterStatus {
         let mut status = ClusterStatus {
             node: self.core.server_id.clone(),

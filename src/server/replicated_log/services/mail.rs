@@ -215,8 +215,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
 
 /// How mail fares, if it is turned on and this server leads.
 pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
-    engine.log.leader().filter(|it| *it == core.server_id)?;
-    let server = engine.services.settings.mail(core).ok()??.server.to_string();
+    let server = smtp_server(engine, core)?;
     let accounts = engine.storage.people.accounts().iter().filter(|it| !it.1.is_disabled);
     let settled = accounts.clone().filter(|(_, account)| !has_queued_mail(Some(account)));
     let refusals =
@@ -232,4 +231,15 @@ pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
         refused: refusals.clone().count(),
         refusals: refusals.take(REFUSALS_TOLD).map(|it| (it.0.clone(), it.1.clone())).collect(),
     })
+}
+
+/// Whether sending fails, or `None` if this server sends no mail. Unlike [`status`], this reads no accounts.
+pub(crate) fn fails(engine: &LogEngine, core: &Core) -> Option<bool> {
+    smtp_server(engine, core).map(|_| engine.services.mail.fault.is_some())
+}
+
+/// The mail server that this server uses. Only the leader sends mail.
+fn smtp_server(engine: &LogEngine, core: &Core) -> Option<String> {
+    engine.log.leader().filter(|leader| *leader == core.server_id)?;
+    Some(engine.services.settings.mail(core).ok()??.server.to_string())
 }
