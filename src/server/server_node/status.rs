@@ -99,7 +99,7 @@ impl ServerNode {
             hide_digest(&mut status);
             hide_refusals(&mut status, u64::MAX);
         } else if reader.is_some() {
-            // Not for sessions: every page asks for the status, and its thread would keep 8 KiB more of stack.
+            // Sessions may not see this report. Building it only to hide it would cost each page's thread 8 KiB of stack.
             status.operation.settings = self.engine.settings_report(&self.core);
         }
         let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
