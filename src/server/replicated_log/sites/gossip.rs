@@ -44,12 +44,21 @@ pub(super) struct Gossip {
 /// A subject of which other sites have more.
 #[derive(Debug)]
 struct Missing {
-    /// The sites with their versions. The first one is asked next.
-    offers: Vec<(String, Stamp)>,
+    /// The first one is asked for next.
+    offers: Vec<Offer>,
     /// The version that has been awaited the longest, and since when.
     oldest: (Stamp, Instant),
     ask_at: Instant,
     is_asked: bool,
+}
+
+/// The version of a subject that another site has.
+#[derive(Debug)]
+struct Offer {
+    site: String,
+    version: Stamp,
+    /// This site's own version when it last asked that site for the rest.
+    asked_after: Option<Stamp>,
 }
 
 impl Gossip {
@@ -124,9 +133,9 @@ impl Gossip {
         let new =
             || Missing { offers: Vec::new(), oldest: (version, now), ask_at, is_asked: false };
         let offers = &mut self.missing.entry(subject.clone()).or_insert_with(new).offers;
-        match offers.iter_mut().find(|(known, _)| known == site) {
-            Some((_, known)) => *known = version.max(*known),
-            None => offers.push((site.into(), version)),
+        match offers.iter_mut().find(|offer| offer.site == site) {
+            Some(offer) => offer.version = version.max(offer.version),
+            None => offers.push(Offer { site: site.into(), version, asked_after: None }),
         }
     }
 
@@ -141,7 +150,9 @@ impl Gossip {
         let Some(missing) = self.missing.get_mut(subject) else { return };
         (missing.is_asked, missing.ask_at) = (false, cx.step.now);
         if is_empty {
-            missing.offers.retain(|(known, _)| known != site);
+            // If this site has gone back to a shared row since its question, the offer still holds.
+            let version = Some(cx.storage().stamps().version(subject));
+            missing.offers.retain(|offer| offer.site != site || offer.asked_after != version);
             cx.directory().home(subject).into_iter().for_each(|home| mesh.need(home, cx));
         }
     }
@@ -149,7 +160,9 @@ impl Gossip {
     /// The link to `site` has ended.
     pub(super) fn forget(&mut self, site: &str) {
         self.parents.retain(|_, parent| parent != site);
-        self.missing.values_mut().for_each(|it| it.offers.retain(|(known, _)| known != site));
+        self.missing
+            .values_mut()
+            .for_each(|missing| missing.offers.retain(|offer| offer.site != site));
     }
 
     /// Makes `parent` the one link that sends the changes of `home` unasked.
@@ -182,14 +195,11 @@ impl Gossip {
                 continue;
             }
             missing.offers.rotate_left(usize::from(missing.is_asked));
-            let (site, promised) = &missing.offers[0];
+            let Offer { site, version: promised, asked_after } = &mut missing.offers[0];
             let Some(link) = mesh.links.get(site) else { continue };
+            let after = *asked_after.insert(cx.storage().stamps().version(subject));
             link.send(
-                Packet::Want {
-                    subject: subject.clone(),
-                    after: cx.storage().stamps().version(subject),
-                    promised: *promised,
-                },
+                Packet::Want { subject: subject.clone(), after, promised: *promised },
                 cx.step,
             );
             (missing.is_asked, missing.ask_at, asked) =
@@ -210,8 +220,10 @@ impl Gossip {
         let lacks_records = self.missing.keys().next().is_some_and(|it| it.class < Class::Rules);
         self.missing.retain(|subject, missing| {
             let version = cx.storage().stamps().version(subject);
-            missing.offers.retain(|(_, offered)| *offered > version);
-            let Some(next) = missing.offers.iter().map(|it| it.1).max() else { return false };
+            missing.offers.retain(|offer| offer.version > version);
+            let Some(next) = missing.offers.iter().map(|offer| offer.version).max() else {
+                return false;
+            };
             if version >= missing.oldest.0 {
                 (missing.oldest, missing.ask_at, missing.is_asked) =
                     ((next, cx.step.now), cx.step.now + PATIENCE, false);
@@ -225,14 +237,14 @@ impl Gossip {
     /// Whether a record is missing that `site` has offered.
     pub(super) fn lacks_records(&self, site: &str) -> bool {
         let mut records = self.missing.iter().take_while(|(it, _)| it.class < Class::Rows);
-        records.any(|(_, it)| it.offers.iter().any(|(known, _)| known == site))
+        records.any(|(_, missing)| missing.offers.iter().any(|offer| offer.site == site))
     }
 
     /// Since when each subject has been missing that `site` has offered.
     pub(super) fn owed_by(&self, site: &str) -> impl Iterator<Item = Instant> {
         self.missing
             .values()
-            .filter(move |it| it.offers.iter().any(|(known, _)| known == site))
+            .filter(move |missing| missing.offers.iter().any(|offer| offer.site == site))
             .map(|it| it.oldest.1)
     }
 }

@@ -143,6 +143,23 @@ fn mirrors_take_over_from_a_lost_first_site() {
     }
 }
 
+/// The mirror asks for the rows after its own branch, and has left that branch when the empty answer arrives.
+#[test]
+fn a_mirror_that_leaves_its_branch_copies_the_room_without_a_further_message() {
+    let mut world = World::team(1, 0);
+    world.cut_off(1);
+    world.say("cem", "lobby", "stray");
+    world.kill(0);
+    world.reset(1);
+    world.advance(12_000);
+    world.order(1, "SITE", json!({"kind": "remove", "name": "s0", "lost": true}));
+    world.say("bob", "lobby", "alone");
+    world.cuts.clear();
+    world.until("the home has adopted the stray", |world| world.texts(1, "lobby").len() == 3);
+    world.advance(5000);
+    assert_eq!(world.texts(2, "lobby"), ["hello", "alone", "stray"]);
+}
+
 #[test]
 fn a_removed_site_learns_of_it_and_can_only_be_read() {
     for is_cut in [false, true] {
