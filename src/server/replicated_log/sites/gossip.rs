@@ -44,7 +44,7 @@ pub(super) struct Gossip {
 /// A subject of which other sites have more.
 #[derive(Debug)]
 struct Missing {
-    /// The first one is asked for next.
+    /// The site of the first offer is asked next.
     offers: Vec<Offer>,
     /// The version that has been awaited the longest, and since when.
     oldest: (Stamp, Instant),
@@ -57,7 +57,7 @@ struct Missing {
 struct Offer {
     site: String,
     version: Stamp,
-    /// This site's own version when it last asked that site for the rest.
+    /// The `after` of the last [`Packet::Want`] to `site`.
     asked_after: Option<Stamp>,
 }
 
