@@ -43,6 +43,8 @@ class Addresses(MachineCase):
         invitation = first.operate("invite", "--server")
         self.assertIn(third.address, tokens_in(invitation)[0])
         self.assertIn(f"{third.address} is down", invitation.stderr)
+        first.restart(peers=None)
+        self.assertIn(third.address, (first.folder / "settings.json").read_text())
 
     def test_a_majority_of_folders_needs_no_peers_also_after_snapshots(self):
         *old, new = self.machines(4)

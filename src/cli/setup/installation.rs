@@ -301,11 +301,13 @@ impl Installation {
     /// Adds the other servers in `status` to the peers. So the server finds its cluster even with an empty data folder.
     pub(super) fn set_peers(&mut self, status: &ClusterStatus) {
         let mut peers = self.peers();
-        for server in &status.servers {
-            if self.id().is_ok_and(|own| own != server.id)
-                && !peers.iter().any(|it| *it == *server.address)
-            {
-                peers.push(server.address.to_string());
+        let Ok(own) = self.id() else { return };
+        let others = status.servers.iter().filter(|server| server.id != own);
+        // Unmet members have no ids, so another server's list may contain this server.
+        let unmet = status.operation.unmet_members.iter().filter(|_| status.node == own);
+        for address in others.map(|server| &server.address).chain(unmet) {
+            if !peers.iter().any(|peer| *peer == **address) {
+                peers.push(address.to_string());
                 self.set("peers", &peers.join(","));
             }
         }
