@@ -13,6 +13,7 @@ FROM ${RUST_IMAGE} AS builder
 WORKDIR /build
 COPY Cargo.toml Cargo.lock ./
 COPY src ./src
+COPY web ./web
 # Named in Cargo.toml, so they have to be there.
 COPY examples ./examples
 COPY course ./course

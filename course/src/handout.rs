@@ -17,7 +17,7 @@ const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     docs/learn/drawings course/Cargo.toml course/src course/grader \
     course/projects/Cargo.toml course/projects/src course/playground/stories \
     course/playground/src/lecture.rs course/playground/src/page course/playground/src/world \
-    src/gateway/web/cluster/colours.css src/gateway/web/cluster/marks.js \
+    web/cluster/colours.css web/cluster/marks.js \
     textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
     textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs textbook/wire \
     textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src";

@@ -6,7 +6,7 @@ import unittest
 
 from tests.harness.servers import ROOT
 
-PAGE = ROOT / "src/gateway/web/chat"
+PAGE = ROOT / "web/chat"
 CORE = ("model/", "session/")
 # A script of text/ that builds elements imports widgets/dom.js, and so leads to a view.
 ALLOWED = (*CORE, "text/")

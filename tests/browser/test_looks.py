@@ -108,7 +108,7 @@ class Looks(Case):
                 self.look(page, "room")
                 page.own_menu("#show-profile")
                 page.wait_for("[name=photo]")
-                page.attach(ROOT / "src/gateway/web/chat/icon.png", "[name=photo]")
+                page.attach(ROOT / "web/chat/icon.png", "[name=photo]")
                 outcome(page, "photo", "saved")
                 page.click(".sheet [title=Close]")
                 for file in ("docs/learn/classroom.png", "README.md"):

@@ -21,7 +21,7 @@ from tests.harness.servers import ROOT
 from tests.mail.post import MailCase, link_in
 from tests.mail.test_browser import submit
 
-PICTURE = ROOT / "src/gateway/web/chat/icon.png"
+PICTURE = ROOT / "web/chat/icon.png"
 MARKUP = "<img src=x onerror=window.ran=1><b>bold</b>"
 PLAN = "Plan for **today**:\n- ship it :tada:\n- read [the notes](https://a.example/notes), not [this](javascript:alert(1))\n> `make` ~~later~~ *now*"
 # What a list of messages shows, without what depends on the user.

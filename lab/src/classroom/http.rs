@@ -27,10 +27,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
 /// A file of the live view, which every server also serves.
 macro_rules! shared {
     ($name:literal) => {
-        (
-            concat!("cluster/", $name),
-            include_str!(concat!("../../../src/gateway/web/cluster/", $name)),
-        )
+        (concat!("cluster/", $name), include_str!(concat!("../../../web/cluster/", $name)))
     };
 }
 
@@ -54,7 +51,7 @@ const FILES: &[(&str, &str)] = &[
     ("", include_str!("page/vote.html")),
 ];
 /// The live view of the servers. The teacher's page adds buttons to it.
-const LIVE: &str = include_str!("../../../src/gateway/web/cluster/index.html");
+const LIVE: &str = include_str!("../../../web/cluster/index.html");
 const BUTTONS: &str = "<link rel=\"stylesheet\" href=\"/lesson.css\">\n\
     <script type=\"module\" src=\"/buttons.js\"></script>\n</head>";
 

@@ -13,12 +13,10 @@ use serde::Serialize;
 use super::diagram::{Diagram, EMPTY_APPEND, Moment, Process};
 
 const PAGE: &str = include_str!("page/page.html");
-const STYLE: &str = concat!(
-    include_str!("../../../src/gateway/web/cluster/colours.css"),
-    include_str!("page/page.css"),
-);
+const STYLE: &str =
+    concat!(include_str!("../../../web/cluster/colours.css"), include_str!("page/page.css"));
 /// The arrows, lines and colours, which the live page of the servers draws, too. It loads them as a module.
-const MARKS: &str = include_str!("../../../src/gateway/web/cluster/marks.js");
+const MARKS: &str = include_str!("../../../web/cluster/marks.js");
 /// The other parts of the script, in the order in which they are loaded.
 const SCRIPT: &str = concat!(
     include_str!("page/model.js"),

@@ -102,7 +102,7 @@ fn the_readme_leads_to_every_page_and_picture() {
 
 #[test]
 fn the_pages_that_the_code_names_exist() {
-    let code = ["src", "lab/src", "deploy", "make", "scripts"].into_iter().flat_map(files);
+    let code = ["src", "web", "lab/src", "deploy", "make", "scripts"].into_iter().flat_map(files);
     for path in code.chain([PathBuf::from("Makefile")]) {
         let Ok(text) = std::fs::read_to_string(root().join(&path)) else { continue };
         let words = text.split(|c: char| !is_in_name(c) && !"/.-".contains(c));

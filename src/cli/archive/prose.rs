@@ -398,7 +398,7 @@ mod tests {
             .iter()
             .for_each(|text| assert_eq!(html_of(text, &()), escaped(text)));
         assert!(
-            include_str!("../../gateway/web/chat/text/fences.js")
+            include_str!("../../../web/chat/text/fences.js")
                 .replace('\\', "")
                 .contains(&format!("\"{}\"", LANGUAGES.replace(' ', "|")))
         );

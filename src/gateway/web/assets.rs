@@ -63,13 +63,13 @@ pub(super) struct Facts {
 /// A file whose path in this folder is also the path of its URL.
 macro_rules! file {
     ($path:literal) => {
-        ($path, include_bytes!(concat!(".", $path)))
+        ($path, include_bytes!(concat!("../../../web", $path)))
     };
 }
 
 /// The files of the page of the cluster, by path.
 const CLUSTER_FILES: &[(&str, &[u8])] = &[
-    ("/cluster", include_bytes!("cluster/index.html")),
+    ("/cluster", include_bytes!("../../../web/cluster/index.html")),
     file!("/cluster/cluster.css"),
     file!("/cluster/colours.css"),
     file!("/cluster/diagram.js"),
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn each_file_in_the_folder_of_the_page_is_compiled_in() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/gateway/web/chat");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("web/chat");
         let names = |contents: Contents| contents.into_keys().collect::<Vec<_>>();
         assert_eq!(names(read(&folder, "").unwrap()), names(compiled()), "see chat_files.rs");
     }

@@ -36,13 +36,15 @@ pub(super) fn answer(
         Err(error) => return Response::text(503, format!("cannot create a certificate: {error}")),
     };
     let (media_type, body) = match head.request.path.as_str() {
-        STYLE => ("text/css; charset=utf-8", include_str!("certificate/page.css").into()),
+        STYLE => {
+            ("text/css; charset=utf-8", include_str!("../../../web/certificate/page.css").into())
+        }
         // With this media type, iOS offers to install it.
         AUTHORITY => ("application/x-x509-ca-cert", offer.pem()),
         _ => {
             let (chat, note) = way_to_chat(head, private);
             let sites = offer.sites().map(|site| ["<li>", &escaped(&site), "</li>"].concat());
-            let page = include_str!("certificate/index.html")
+            let page = include_str!("../../../web/certificate/index.html")
                 .replace("{sites}", &sites.collect::<String>())
                 .replace("{fingerprint}", &shown_fingerprint(&offer.certificate))
                 .replace("{chat}", &escaped(&chat))

@@ -1,7 +1,7 @@
 //! The files in the folder `chat`, as they are compiled into the program. A test compares this list with the folder.
 
 macro_rules! files {
-    ($($name:literal,)*) => { &[$(($name, include_bytes!(concat!("chat/", $name))),)*] };
+    ($($name:literal,)*) => { &[$(($name, include_bytes!(concat!("../../../web/chat/", $name))),)*] };
 }
 
 /// Their names and contents.

@@ -4,11 +4,11 @@ use crate::domain::Kind;
 use crate::domain::message::kind::{Forwarded, Handling};
 
 const LISTS: [(&str, &str); 5] = [
-    ("CHANGES", include_str!("chat/model/state.js")),
-    ("IN_ROOM", include_str!("chat/model/state.js")),
-    ("SENT_ONCE", include_str!("chat/session/requests.js")),
-    ("ANSWERS", include_str!("chat/session/session.js")),
-    ("ACCEPTS", include_str!("chat/session/session.js")),
+    ("CHANGES", include_str!("../../../web/chat/model/state.js")),
+    ("IN_ROOM", include_str!("../../../web/chat/model/state.js")),
+    ("SENT_ONCE", include_str!("../../../web/chat/session/requests.js")),
+    ("ANSWERS", include_str!("../../../web/chat/session/session.js")),
+    ("ACCEPTS", include_str!("../../../web/chat/session/session.js")),
 ];
 
 /// The lists that have `kind`. There is no default, so a new type does not compile until somebody has decided that.

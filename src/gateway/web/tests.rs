@@ -153,7 +153,7 @@ fn a_browser_keeps_the_files_that_a_page_names_and_asks_for_the_page_itself() {
 #[test]
 fn a_file_is_compressed_for_a_client_that_accepts_it() {
     let accepting = |codings| get("/chat/main.js", &format!("Accept-Encoding: {codings}\r\n"));
-    let script = include_str!("chat/main.js");
+    let script = include_str!("../../../web/chat/main.js");
     for codings in ["gzip, deflate, br", "br;q=1.0, GZIP ; q=0.5"] {
         let bytes = answer_bytes(&accepting(codings));
         let (head, body) =

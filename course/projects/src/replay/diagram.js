@@ -1,6 +1,6 @@
 // The steps around the shown one: a line for each process, and a row for each step.
 
-import { coloursOf, drawArrow, drawLife, drawLost, drawText, fit } from "../../../../src/gateway/web/cluster/marks.js";
+import { coloursOf, drawArrow, drawLife, drawLost, drawText, fit } from "../../../../web/cluster/marks.js";
 
 /** The names that `drawLife` has for the roles. */
 const LIVES = new Map([["leader", "LEADER"], ["candidate", "ELECTION_IN_PROGRESS"], ["down", "DOWN"], ["paused", "ASLEEP"]]);

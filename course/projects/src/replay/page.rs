@@ -3,10 +3,10 @@
 //! The playground includes this file too, so it needs nothing but `std`.
 
 const STYLES: [&str; 2] =
-    [include_str!("../../../../src/gateway/web/cluster/colours.css"), include_str!("page.css")];
+    [include_str!("../../../../web/cluster/colours.css"), include_str!("page.css")];
 /// The first one also draws the classroom and the traces.
 const MODULES: [&str; 3] = [
-    include_str!("../../../../src/gateway/web/cluster/marks.js"),
+    include_str!("../../../../web/cluster/marks.js"),
     include_str!("diagram.js"),
     include_str!("replay.js"),
 ];
