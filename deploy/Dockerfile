@@ -15,7 +15,6 @@ COPY Cargo.toml Cargo.lock ./
 COPY src ./src
 COPY web ./web
 # Named in Cargo.toml, so they have to be there.
-COPY examples ./examples
 COPY course ./course
 COPY lab ./lab
 COPY textbook ./textbook

@@ -129,7 +129,7 @@ pub mod system_limits;
 #[cfg(any(test, fuzzing))]
 mod testing;
 #[cfg(any(test, fuzzing))]
-#[path = "../testkit/mod.rs"]
+#[path = "../tests/testkit/mod.rs"]
 mod testkit;
 pub mod threads;
 pub mod trace;

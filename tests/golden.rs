@@ -14,7 +14,7 @@ mod failure_detector;
 mod metadata;
 #[path = "golden/raft.rs"]
 mod raft;
-#[path = "../testkit/mod.rs"]
+#[path = "testkit/mod.rs"]
 mod testkit;
 
 use std::path::Path;

@@ -9,7 +9,7 @@ use crate::lab::{Lab, Solution};
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
 const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
-    rust-toolchain.toml course deploy docs examples lab make projects scripts src testkit \
+    rust-toolchain.toml course deploy docs lab make projects scripts src \
     tests textbook";
 
 /// What a lab in the small programs needs, besides its own folder: those programs, and the grader.

@@ -23,7 +23,7 @@ pub mod demo;
 pub mod local_cluster;
 mod model;
 pub mod sim;
-#[path = "../../testkit/mod.rs"]
+#[path = "../../tests/testkit/mod.rs"]
 mod testkit;
 pub mod torture;
 pub mod trace;

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 pub(crate) mod cluster;
 pub(crate) mod disks;
-#[path = "../../testkit/mod.rs"]
+#[path = "../testkit/mod.rs"]
 mod testkit;
 pub(crate) mod wire;
 

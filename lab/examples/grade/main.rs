@@ -8,7 +8,7 @@ mod cluster;
 mod moves;
 mod raft;
 mod search;
-#[path = "../../../testkit/mod.rs"]
+#[path = "../../../tests/testkit/mod.rs"]
 mod testkit;
 
 use std::process::ExitCode;

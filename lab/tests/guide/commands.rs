@@ -87,7 +87,7 @@ fn check_cargo(line: &str) {
             let place = root().join(folder).join(words[at + 1]);
             place.is_dir() || place.with_extension("rs").is_file()
         };
-        assert!(["examples", "lab/examples"].into_iter().any(is_there), "{line}");
+        assert!(["lab/examples", "lab/examples/storage"].into_iter().any(is_there), "{line}");
     } else if let Some((_, arguments)) = line.split_once(" -- ")
         && words[1] == "run"
         && !words
