@@ -215,7 +215,8 @@ mod tests {
         );
         assert!(!files.keys().any(|file| file.ends_with("mistakes.toml")));
         assert!(!files.keys().any(|file| file.starts_with("course/projects/tests")));
-        let of_server = files.keys().filter(|file| file.starts_with("src"));
+        let of_server =
+            files.keys().filter(|file| file.starts_with("src") || file.starts_with("web"));
         assert!(of_server.filter_map(|file| file.file_name()).eq(["colours.css", "marks.js"]));
 
         let folder = tempfile::tempdir().unwrap();
