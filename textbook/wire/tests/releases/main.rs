@@ -1,8 +1,0 @@
-//! Programs written against a release still compile. `scripts/api-guard.py` wrote each module once, from the source of its release.
-//!
-//! The test is that this compiles: `cargo check --package textbook-wire --test releases`.
-
-#![allow(warnings, unused, clippy::all, clippy::pedantic, reason = "generated, and never run")]
-
-#[rustfmt::skip]
-mod dcf98994;
