@@ -32,7 +32,7 @@ expect_todo project PROJECT=node MINE=1
 expect_todo project PROJECT=raft
 for lab in framing vector-clock hold-back failure-detector election total-order gossip; do
     expect_todo grade "LAB=$lab"
-    grep -rl "// LAB $lab:" textbook | while read -r file; do cp "$root/$file" "$file"; done
+    grep -rl "// LAB $lab:" textbook course/programs | while read -r file; do cp "$root/$file" "$file"; done
     make grade "LAB=$lab"
     case $lab in
     framing) expect_experiment "$lab" 'bob receives "At noon?"' ;;

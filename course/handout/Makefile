@@ -4,7 +4,7 @@
 NAME = guest
 ROOM = lobby
 OPTIONS =
-# 1 builds a small program from textbook/, with your solutions of the labs, although bin/ has it.
+# 1 builds a small program from its source, with your solutions of the labs, although bin/ has it.
 MINE =
 # The ports of your own servers.
 NODE_PORTS = 7101 7102 7103

@@ -19,15 +19,15 @@ const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/playground/src/lecture.rs course/playground/src/page course/playground/src/world \
     web/cluster/colours.css web/cluster/marks.js \
     textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
-    textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs textbook/wire \
-    textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src";
+    textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs course/programs/wire \
+    course/programs/total-order course/programs/gossip/Cargo.toml course/programs/gossip/src";
 
 /// Files and folders that get another path.
 const MOVED: &[(&str, &str)] = &[
     ("course/handout", ""),
     ("course/projects/src/node/message.rs", "projects/node/src/message.rs"),
-    ("textbook/raft/src/message.rs", "projects/raft/src/message.rs"),
-    ("textbook/raft/src/simulate.rs", "projects/raft/src/simulate.rs"),
+    ("course/programs/raft/src/message.rs", "projects/raft/src/message.rs"),
+    ("course/programs/raft/src/simulate.rs", "projects/raft/src/simulate.rs"),
 ];
 
 /// The modules of the textbook's server that the labs and the command line need. None has a thread or a lock.
@@ -121,7 +121,7 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
         files.insert(path(module), read(&path(module))?);
     }
     for module in RAFT.split_whitespace() {
-        let file = PathBuf::from(format!("textbook/raft/src/{module}.rs"));
+        let file = PathBuf::from(format!("course/programs/raft/src/{module}.rs"));
         // Their tests need the server.
         let code = read(&file)?.split("\n#[cfg(test)]").take(1).collect();
         files.insert(file, code);
@@ -199,7 +199,10 @@ mod tests {
             }
         }
         for (file, text) in &files {
-            if ["textbook/src", "textbook/raft", "docs"].iter().any(|it| file.starts_with(it)) {
+            if ["textbook/src", "course/programs/raft", "docs"]
+                .iter()
+                .any(|it| file.starts_with(it))
+            {
                 let text = text.replace("stdin().lock()", "");
                 let has_solution = text.contains(".lock()") || text.contains("self.durable");
                 assert!(!has_solution, "{} belongs to a project", file.display());

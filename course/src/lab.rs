@@ -12,6 +12,9 @@ use crate::{Result, markers};
 /// The text of each of a lab's files, by its path in the workspace.
 pub(crate) type Solution = BTreeMap<PathBuf, String>;
 
+/// The folder of the small programs other than the textbook.
+const PROGRAMS: &str = "course/programs";
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Lab {
@@ -98,7 +101,7 @@ impl Lab {
 
     /// Whether the lab needs only the small programs, and not the server.
     pub(crate) fn is_in_textbook(&self) -> bool {
-        self.files.iter().all(|file| file.starts_with("textbook"))
+        self.files.iter().all(|file| file.starts_with("textbook") || file.starts_with(PROGRAMS))
     }
 
     /// The number of the rule that a verdict is about. The longest phrase decides, as the most exact one.
@@ -113,7 +116,7 @@ impl Lab {
 
     /// The lab's files as they are below `folder`.
     pub(crate) fn read(&self, folder: &Path) -> Result<Solution> {
-        self.files.iter().map(|file| Ok((file.clone(), read(&folder.join(file))?))).collect()
+        self.files.iter().map(|file| Ok((file.clone(), read(&locate(folder, file))?))).collect()
     }
 
     /// What the student starts with.
@@ -150,6 +153,13 @@ impl Lab {
     }
 }
 
+/// Where `folder` has a lab's `file`. In copies and handouts of 0.7.0 and earlier, all small programs are in `textbook/`.
+pub(crate) fn locate(folder: &Path, file: &Path) -> PathBuf {
+    let current = folder.join(file);
+    let earlier = file.strip_prefix(PROGRAMS).map(|rest| folder.join("textbook").join(rest));
+    earlier.ok().filter(|earlier| earlier.exists() && !current.exists()).unwrap_or(current)
+}
+
 /// Without the byte order mark and the carriage returns that editors and Git may add on Windows.
 fn read(file: &Path) -> Result<String> {
     let text = fs::read_to_string(file).map_err(|error| at(file, error))?;
@@ -165,6 +175,21 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::tree::write_if_changed;
+
+    #[test]
+    fn a_copy_from_an_earlier_release_is_read_at_its_own_paths() {
+        let labs = Lab::all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).unwrap();
+        let lab = labs.iter().find(|lab| lab.name == "gossip").unwrap();
+        let copy = tempfile::tempdir().unwrap();
+        let (copy, file) = (copy.path(), Path::new("course/programs/gossip/src/plumtree.rs"));
+        assert!(lab.read(copy).unwrap_err().to_string().contains("programs"));
+
+        write_if_changed(&copy.join("textbook/gossip/src/plumtree.rs"), b"earlier").unwrap();
+        assert_eq!(lab.read(copy).unwrap()[file], "earlier");
+        write_if_changed(&copy.join(file), b"current").unwrap();
+        assert_eq!(lab.read(copy).unwrap()[file], "current");
+    }
 
     #[test]
     fn the_markers_and_wrong_solutions_of_every_lab_still_apply() {

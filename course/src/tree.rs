@@ -9,13 +9,13 @@ use crate::lab::{Lab, Solution};
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
 const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
-    rust-toolchain.toml course deploy docs lab make projects scripts src \
-    tests textbook";
+    rust-toolchain.toml course deploy docs lab make projects scripts src tests textbook web";
 
 /// What a lab in the small programs needs, besides its own folder: those programs, and the grader.
 const SMALL_LAB: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml course/Cargo.toml \
     course/src course/grader textbook/Cargo.toml textbook/src textbook/tests/textbook/no_dead_code.rs \
-    textbook/wire textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src";
+    course/programs/wire course/programs/total-order course/programs/gossip/Cargo.toml \
+    course/programs/gossip/src";
 
 /// The first command of cargo in the copy drops the server's packages from Cargo.lock.
 const SMALL_WORKSPACE: &str = r#"[workspace]

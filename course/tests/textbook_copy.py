@@ -49,6 +49,9 @@ class Copy(unittest.TestCase):
     def test_make_lists_the_targets(self):
         self.assertEqual(re.findall(r"(?m)^make (\w+)", self.make()), ["cluster", "node1", "client", "test"])
 
+    def test_it_is_one_crate(self):
+        self.assertEqual(list(self.copy.rglob("Cargo.toml")), [self.copy / "Cargo.toml"])
+
     def test_its_tests_pass(self):
         subprocess.run(["make", "test"], cwd=self.copy, env=ENV, check=True)
 

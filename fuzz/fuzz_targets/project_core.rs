@@ -3,7 +3,7 @@
 #![no_main]
 #![allow(dead_code, reason = "the grader is no library, so its files are included")]
 
-#[path = "../../textbook/raft/src/message.rs"]
+#[path = "../../course/programs/raft/src/message.rs"]
 mod message;
 #[path = "../../course/projects/src/checks"]
 mod checks {

@@ -4,7 +4,7 @@
 #![no_main]
 #![allow(dead_code, reason = "the small Raft is no library, so its files are included")]
 
-#[path = "../../textbook/raft/src"]
+#[path = "../../course/programs/raft/src"]
 mod raft {
     pub mod consensus;
     pub mod disk;

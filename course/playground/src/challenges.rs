@@ -51,7 +51,7 @@ pub(crate) fn all(has_code: bool) -> Result<Vec<Value>> {
     FILES.into_iter().map(challenge).collect()
 }
 
-/// `place` is a file of `textbook/`, the numbers of lines before and after the marked one, and a part of that line.
+/// `place` is a path in the repository, the numbers of lines before and after the marked one, and a part of that line.
 fn code(place: &str) -> Result<Value> {
     let [file, before, after, anchor] = place.splitn(4, ' ').collect::<Vec<_>>()[..] else {
         return Err(format!("`{place}` is not FILE BEFORE AFTER TEXT.").into());

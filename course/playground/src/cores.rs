@@ -6,7 +6,7 @@
 #![allow(dead_code, reason = "only the programs' threads use some parts")]
 #![allow(unreachable_pub, reason = "the files of gossip belong to a library")]
 
-#[path = "../../../textbook/raft/src"]
+#[path = "../../programs/raft/src"]
 pub(crate) mod raft {
     pub(crate) mod message;
     pub(crate) mod message_storage;
@@ -86,7 +86,7 @@ pub(crate) mod failure_detector {
     }
 }
 
-#[path = "../../../textbook/gossip/src"]
+#[path = "../../programs/gossip/src"]
 pub(crate) mod gossip {
     pub(crate) mod message;
 }

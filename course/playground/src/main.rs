@@ -31,18 +31,18 @@ macro_rules! program {
     ($name:literal, $folder:literal: $($file:literal),+) => {
         json!({
             "name": $name,
-            "sources": sources::of(&[$(($file, include_str!(concat!("../../../textbook/", $folder, "/", $file)))),+]),
+            "sources": sources::of(&[$(($file, include_str!(concat!("../../../", $folder, "/", $file)))),+]),
         })
     };
 }
 
 fn programs() -> [Value; 5] {
     [
-        program!("causal", "src/server": "causal_multicast_handler.rs"),
-        program!("election", "src/server": "election_module.rs"),
-        program!("total-order", "total-order/src": "node.rs", "election.rs", "ordering.rs"),
-        program!("raft", "raft/src/consensus": "mod.rs", "election.rs", "replication.rs", "reads.rs", "snapshots.rs"),
-        program!("gossip", "gossip/src": "plumtree.rs"),
+        program!("causal", "textbook/src/server": "causal_multicast_handler.rs"),
+        program!("election", "textbook/src/server": "election_module.rs"),
+        program!("total-order", "course/programs/total-order/src": "node.rs", "election.rs", "ordering.rs"),
+        program!("raft", "course/programs/raft/src/consensus": "mod.rs", "election.rs", "replication.rs", "reads.rs", "snapshots.rs"),
+        program!("gossip", "course/programs/gossip/src": "plumtree.rs"),
     ]
 }
 

@@ -12,17 +12,16 @@ use crate::Result;
 ///
 /// A handout shows these lines too, so they must not be part of a lab's solution.
 pub(crate) fn excerpt(file: &str, anchor: &str, before: usize, after: usize) -> Result<Value> {
-    let quoted = quote(&format!("src/{file}"), anchor, before, after)?;
+    let quoted = quote(&format!("textbook/src/{file}"), anchor, before, after)?;
     if quoted["solves"] == true {
         return Err(format!("The lines around `{anchor}` solve a lab.").into());
     }
     Ok(quoted)
 }
 
-/// The same for any lines of a file in `textbook/`. The field `solves` says whether they belong to a lab.
+/// The same for any lines of a file, by its path in the repository. The field `solves` says whether they belong to a lab.
 pub(crate) fn quote(file: &str, anchor: &str, before: usize, after: usize) -> Result<Value> {
-    let file = format!("textbook/{file}");
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(&file);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
     let text = fs::read_to_string(path).map_err(|error| format!("{file}: {error}"))?;
     let lines: Vec<_> = text.lines().collect();
     let marked = lines.iter().position(|line| line.contains(anchor));

@@ -4,7 +4,7 @@ mod clients;
 mod commits;
 mod election;
 mod framing;
-#[path = "../../../../textbook/raft/src/message.rs"]
+#[path = "../../../programs/raft/src/message.rs"]
 pub(crate) mod message;
 mod persistence;
 mod puppets;
