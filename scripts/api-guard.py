@@ -7,8 +7,9 @@ Run it once for each release, on that release's source:
     scripts/api-guard.py tests/releases/COMMIT.rs target/doc/roundtable.json
 
 It leaves out the lines that other files in that folder have, so a guard holds what its release has added.
-For the laboratory, give its JSON first and that of roundtable second. The code is only compiled, never run.
-It reads the JSON of the Rust version in rust-toolchain.toml.
+For the laboratory, give its JSON first and that of roundtable second. Each teaching crate has a folder in
+tests/releases/teaching/; give the JSON of textbook after its own. Keep no guard without items.
+The code is only compiled, never run. The script reads the JSON of the Rust version in rust-toolchain.toml.
 """
 
 import json
