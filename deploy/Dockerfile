@@ -11,7 +11,7 @@ ARG RUST_IMAGE=rust:1.95.0-slim-bookworm
 # ---- compiles the program
 FROM ${RUST_IMAGE} AS builder
 WORKDIR /build
-COPY Cargo.toml Cargo.lock ./
+COPY Cargo.toml Cargo.lock build.rs ./
 COPY src ./src
 COPY web ./web
 # Named in Cargo.toml, so they have to be there.

@@ -8,7 +8,7 @@ use crate::Result;
 use crate::lab::{Lab, Solution};
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
-const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
+const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE build.rs clippy.toml rustfmt.toml \
     rust-toolchain.toml course deploy docs lab make projects scripts src tests textbook web";
 
 /// What a lab in the small programs needs, besides its own folder: those programs, and the grader.

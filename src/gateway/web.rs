@@ -35,11 +35,11 @@ use crate::trace::live::Watch;
 
 mod assets;
 pub(crate) mod body;
-#[cfg(feature = "tls")]
 mod bundle;
+#[cfg(feature = "tls")]
 mod certificate;
-mod chat_files;
 mod emoji;
+mod files;
 pub mod hosts;
 mod metrics;
 #[cfg(test)]

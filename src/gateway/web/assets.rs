@@ -1,13 +1,11 @@
-//! The files of the pages. They are compiled into the program.
+//! The files of the pages, as they are served.
 //!
 //! The pages name their scripts and styles with the version of all files: `3f2a90c1/chat/bundle.js`. So a browser can keep these files and
 //! ask for them only once, and never mixes files of two versions. The same files without the version are for the laboratory. The names
 //! are relative, so that a proxy can serve the pages under any path.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
-use std::io::{self, Write};
-use std::path::Path;
+use std::io::Write;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use flate2::Compression;
@@ -15,21 +13,14 @@ use flate2::write::GzEncoder;
 use parking_lot::Mutex;
 
 use super::bundle::bundle;
-use super::chat_files::CHAT_FILES;
 use super::emoji;
+use super::files::{self, Contents};
 
-/// Names a folder from which a debug build reads the chat page each time that it is opened, so that a change needs no compiler.
-const FOLDER_VARIABLE: &str = "ROUNDTABLE_PAGE_FOLDER";
-
-static SERVED: LazyLock<Mutex<Served>> = LazyLock::new(|| {
-    Mutex::new(Served::new(with_the_rest(from_folder().unwrap_or_else(compiled))))
-});
+static SERVED: LazyLock<Mutex<Served>> =
+    LazyLock::new(|| Mutex::new(Served::new(by_path(files::current()))));
 
 /// The version of the program, which the chat page compares with that of the servers.
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
-
-/// Contents by name.
-type Contents = BTreeMap<String, Cow<'static, [u8]>>;
 
 /// All files that are served.
 struct Served {
@@ -60,63 +51,13 @@ pub(super) struct Facts {
     pub(super) offers_authority: bool,
 }
 
-/// A file whose path in this folder is also the path of its URL.
-macro_rules! file {
-    ($path:literal) => {
-        ($path, include_bytes!(concat!("../../../web", $path)))
-    };
-}
-
-/// The files of the page of the cluster, by path.
-const CLUSTER_FILES: &[(&str, &[u8])] = &[
-    ("/cluster", include_bytes!("../../../web/cluster/index.html")),
-    file!("/cluster/cluster.css"),
-    file!("/cluster/colours.css"),
-    file!("/cluster/diagram.js"),
-    file!("/cluster/dom.js"),
-    file!("/cluster/logs.js"),
-    file!("/cluster/main.js"),
-    file!("/cluster/map.js"),
-    file!("/cluster/marks.js"),
-    file!("/cluster/rooms.js"),
-    file!("/cluster/situation.js"),
-    file!("/cluster/story.js"),
-    file!("/cluster/streams.js"),
-];
-
-fn compiled() -> Contents {
-    CHAT_FILES.iter().map(|&(name, bytes)| (name.into(), bytes.into())).collect()
-}
-
-/// The files of the chat page in the folder of [`FOLDER_VARIABLE`].
-fn from_folder() -> Option<Contents> {
-    let folder = std::env::var_os(FOLDER_VARIABLE).filter(|_| cfg!(debug_assertions))?;
-    read(folder.as_ref(), "").inspect_err(|error| log::warn!("{FOLDER_VARIABLE}: {error}")).ok()
-}
-
-/// The files below `folder`, except hidden ones. Their names begin with `prefix`.
-fn read(folder: &Path, prefix: &str) -> io::Result<Contents> {
-    let mut contents = Contents::new();
-    for entry in folder.read_dir()? {
-        let entry = entry?;
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-        if name.starts_with('.') {
-            continue;
-        }
-        if path.is_dir() {
-            contents.extend(read(&path, &format!("{prefix}{name}/"))?);
-        } else {
-            contents.insert(format!("{prefix}{name}"), std::fs::read(path)?.into());
-        }
-    }
-    Ok(contents)
-}
-
-/// All contents by path: those of the `chat` page, which tests import one by one, its bundles, and the others.
-fn with_the_rest(chat: Contents) -> Contents {
+/// All contents by the path of their URL: the `sources`, which tests import one by one, the bundles of the chat page, and the emoji.
+fn by_path(sources: Contents) -> Contents {
     let parts = |ending| {
-        let parts = chat.iter().filter(move |(name, _)| is_part(name) && name.ends_with(ending));
-        parts.filter_map(|(name, bytes)| Some((name.as_str(), str::from_utf8(bytes).ok()?)))
+        let parts = sources.iter().filter(move |(name, _)| is_part(name) && name.ends_with(ending));
+        parts.filter_map(|(name, bytes)| {
+            Some((name.strip_prefix("chat/")?, str::from_utf8(bytes).ok()?))
+        })
     };
     let styles: String = parts(".css").map(|(_, text)| text).collect();
     let mut all = Contents::from([
@@ -125,14 +66,21 @@ fn with_the_rest(chat: Contents) -> Contents {
         // It is not below `/chat/`, so the service worker does not fetch it in advance.
         ("/emoji/table.txt".into(), emoji::TABLE.as_bytes().into()),
     ]);
-    all.extend(CLUSTER_FILES.iter().map(|&(path, bytes)| (path.into(), bytes.into())));
-    all.extend(chat.into_iter().map(|(name, bytes)| match name.as_str() {
-        "index.html" => ("/".into(), bytes),
-        // A service worker controls only the pages below its own folder.
-        "service_worker.js" | "manifest.webmanifest" => (format!("/{name}"), bytes),
-        _ => (format!("/chat/{name}"), bytes),
-    }));
+    all.extend(sources.into_iter().filter_map(|(name, bytes)| Some((path_of(&name)?, bytes))));
     all
+}
+
+/// The path of the URL of the source file `name`.
+fn path_of(name: &str) -> Option<String> {
+    match name.split_once('/')? {
+        // This page has a handler of its own.
+        ("certificate", _) => None,
+        ("chat", "index.html") => Some("/".into()),
+        (page, "index.html") => Some(format!("/{page}")),
+        // A service worker controls only the pages below its own folder.
+        ("chat", file @ ("service_worker.js" | "manifest.webmanifest")) => Some(format!("/{file}")),
+        _ => Some(format!("/{name}")),
+    }
 }
 
 /// Whether `path` is a script or a style sheet, and no worker.
@@ -173,7 +121,8 @@ impl Served {
 
 /// The file at `path`, and whether `path` has its version, so that it never changes.
 pub(super) fn find(path: &str) -> Option<(Arc<File>, bool)> {
-    let fresh = (path == "/").then(from_folder).flatten().map(with_the_rest).map(Served::new);
+    let is_page = matches!(path, "/" | "/cluster");
+    let fresh = is_page.then(files::edited).flatten().map(by_path).map(Served::new);
     let mut served = SERVED.lock();
     if let Some(fresh) = fresh.filter(|fresh| fresh.version != served.version) {
         *served = fresh;
@@ -261,17 +210,5 @@ impl Facts {
             [self.takes_guests, self.is_proxied, self.offers_authority]
                 .map(|is_so| if is_so { "yes" } else { "no" });
         format!(r#"data-guests="{guests}" data-proxy="{proxy}" data-authority="{authority}""#)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_file_in_the_folder_of_the_page_is_compiled_in() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("web/chat");
-        let names = |contents: Contents| contents.into_keys().collect::<Vec<_>>();
-        assert_eq!(names(read(&folder, "").unwrap()), names(compiled()), "see chat_files.rs");
     }
 }

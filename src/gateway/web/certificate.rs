@@ -3,6 +3,7 @@
 //! This is the one page that other machines get without TLS: a browser cannot trust the server before it has the authority. People compare
 //! the fingerprint with one that their operator gives them.
 
+use super::files;
 use super::hosts::split;
 use super::request::Head;
 use super::response::Response;
@@ -36,15 +37,13 @@ pub(super) fn answer(
         Err(error) => return Response::text(503, format!("cannot create a certificate: {error}")),
     };
     let (media_type, body) = match head.request.path.as_str() {
-        STYLE => {
-            ("text/css; charset=utf-8", include_str!("../../../web/certificate/page.css").into())
-        }
+        STYLE => ("text/css; charset=utf-8", source("certificate/page.css")),
         // With this media type, iOS offers to install it.
         AUTHORITY => ("application/x-x509-ca-cert", offer.pem()),
         _ => {
             let (chat, note) = way_to_chat(head, private);
             let sites = offer.sites().map(|site| ["<li>", &escaped(&site), "</li>"].concat());
-            let page = include_str!("../../../web/certificate/index.html")
+            let page = source("certificate/index.html")
                 .replace("{sites}", &sites.collect::<String>())
                 .replace("{fingerprint}", &shown_fingerprint(&offer.certificate))
                 .replace("{chat}", &escaped(&chat))
@@ -54,6 +53,10 @@ pub(super) fn answer(
     };
     let policy = "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
     Response::new(200, media_type, body.into()).with_header("Content-Security-Policy", policy)
+}
+
+fn source(name: &str) -> String {
+    String::from_utf8_lossy(&files::current().remove(name).unwrap_or_default()).into_owned()
 }
 
 /// The address of the chat, and why the authority does not help there, if it does not.
