@@ -198,9 +198,13 @@ export function openMenu(label, anchor, ...parts) {
 
 /** Moves the open menu `dialog` to `box`, and lets the arrow keys choose in it. @param {HTMLDialogElement} dialog @param {DOMRect} box */
 export function placeMenu(dialog, { left, top, bottom }) {
+  dialog.style.removeProperty("--offset");
   const { offsetWidth: width, offsetHeight: height } = dialog;
   dialog.style.setProperty("--left", `${Math.max(8, Math.min(left, innerWidth - width) - 8)}px`);
-  dialog.style.setProperty("--top", `${bottom + height + 12 < innerHeight ? bottom + 4 : Math.max(8, top - height - 4)}px`);
+  // Answers of the servers can make an open menu grow. It grows away from `box`, and no further than the edge of the window.
+  const isBelow = bottom + height + 12 < innerHeight;
+  dialog.classList.toggle("above", !isBelow);
+  dialog.style.setProperty("--offset", `${isBelow ? bottom + 4 : Math.min(innerHeight - top + 4, innerHeight - height - 8)}px`);
   dialog.onkeydown = (event) => {
     if (!event.target.matches("select")) walk(event, [...dialog.querySelectorAll("button:not([hidden])")]);
   };
