@@ -56,11 +56,13 @@ pub(crate) struct Rejection {
     pub(crate) reason: String,
     /// What the provider has said about the person. Only operators see it.
     pub(crate) found: String,
+    /// The parts of the reason that only an operator can act on.
+    pub(crate) advice: &'static [&'static str],
 }
 
 impl<T: Into<String>> From<T> for Rejection {
     fn from(reason: T) -> Self {
-        Self { reason: reason.into(), found: String::new() }
+        Self { reason: reason.into(), found: String::new(), advice: &[] }
     }
 }
 

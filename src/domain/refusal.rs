@@ -8,6 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::content::ErrorContent;
+use super::request_error::rooms_reached;
 use super::{Kind, Message, RequestError};
 
 /// What has led to a refusal, or what a server waits for, where the code alone does not say what to do next.
@@ -80,12 +81,26 @@ pub(crate) struct RefusedRequest {
     pub(crate) cause: Cause,
     /// For [`Cause::AccountElsewhere`]: the address of the account's site.
     pub(crate) site_url: Option<Box<str>>,
+    /// The reason without its advice for operators, if it has any.
+    pub(crate) plain_reason: Option<Box<str>>,
 }
 
 impl RequestError {
     /// This error as a refusal with `cause`.
     pub(crate) fn because(self, cause: Cause) -> RefusedRequest {
-        RefusedRequest { error: self, cause, site_url: None }
+        let plain_reason = match &self {
+            Self::LimitReached { reason, .. } => Some(reason.as_str().into()),
+            Self::TooManyRooms { rooms, .. } => Some(rooms_reached(*rooms).into()),
+            _ => None,
+        };
+        RefusedRequest { error: self, cause, site_url: None, plain_reason }
+    }
+
+    /// This error as a refusal. `advice` has the parts of the reason that only an operator can act on, such as the name of a flag.
+    pub(crate) fn advising(self, advice: &[&str]) -> RefusedRequest {
+        let reason = self.to_string();
+        let plain = advice.iter().fold(reason.clone(), |text, part| text.replace(part, ""));
+        RefusedRequest { plain_reason: (plain != reason).then(|| plain.into()), ..self.into() }
     }
 }
 
@@ -108,6 +123,13 @@ impl fmt::Display for RefusedRequest {
 }
 
 impl RefusedRequest {
+    /// `LIMIT_REACHED` for the request `message_id`. An operator can raise the limit with `setting`.
+    pub(crate) fn limit(message_id: &str, plain_reason: String, setting: &str) -> Self {
+        let reason = format!("{plain_reason} ({setting})");
+        let error = RequestError::LimitReached { message_id: message_id.into(), reason };
+        Self { plain_reason: Some(plain_reason.into()), ..error.into() }
+    }
+
     /// The ERROR message, with this `code` and `reason`.
     pub(crate) fn in_words(&self, code: &str, reason: String, sender_id: &str) -> Message {
         let reply = ErrorReply {
@@ -120,6 +142,7 @@ impl RefusedRequest {
             },
             cause: Some(self.cause),
             site_url: self.site_url.clone(),
+            plain_reason: self.plain_reason.clone(),
         };
         Message::of(Kind::Error, sender_id).with_id(self.error.message_id()).with_content(&reply)
     }
@@ -139,13 +162,24 @@ pub(crate) struct ErrorReply {
     cause: Option<Cause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) site_url: Option<Box<str>>,
+    /// The reason for a user who is no operator, if that differs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    plain_reason: Option<Box<str>>,
 }
 
 impl ErrorReply {
     /// An error that a client or a gateway has found itself.
     pub(crate) fn new(code: &str, reason: impl Into<String>, retryable: bool) -> Self {
         let (code, reason, cause) = (code.into(), reason.into(), Some(Cause::Other));
-        Self { code, reason, retryable, retry_after_s: None, cause, site_url: None }
+        Self {
+            code,
+            reason,
+            retryable,
+            retry_after_s: None,
+            cause,
+            site_url: None,
+            plain_reason: None,
+        }
     }
 
     pub(crate) fn cause(&self) -> Cause {
@@ -177,6 +211,44 @@ mod tests {
         let reply: ErrorReply = message.content.parse().unwrap();
         assert_eq!(reply.cause(), Cause::Outdated);
         assert_eq!(message.content.parse::<ErrorContent>().unwrap(), reply.into());
+    }
+
+    #[test]
+    fn the_plain_reason_lacks_only_the_advice_for_operators() {
+        let reasons = |refusal: RefusedRequest| {
+            let message = refusal.in_words(refusal.error.code(), refusal.to_string(), "n1");
+            let reply: ErrorReply = message.content.parse().unwrap();
+            (reply.reason, reply.plain_reason.map(String::from))
+        };
+        let limit = RefusedRequest::limit("m1", "there are 2 accounts".into(), "--accounts-max");
+        let whole = "there are 2 accounts (--accounts-max); ask the operator to raise the limit";
+        assert_eq!(reasons(limit), (whole.into(), Some("there are 2 accounts".into())));
+
+        let message_id = String::new;
+        let rooms = RequestError::TooManyRooms {
+            message_id: message_id(),
+            setting: "--rooms-max",
+            rooms: 3,
+        };
+        assert_eq!(reasons(rooms.into()).1.unwrap(), "the limit of 3 rooms is reached");
+
+        let full =
+            RequestError::NotReady { message_id: message_id(), reason: "full (--most)".into() };
+        assert_eq!(
+            reasons(full.clone().advising(&[" (--most)"])).1.unwrap(),
+            "full; try another server"
+        );
+        assert_eq!(reasons(full.advising(&[" (--other)"])).1, None);
+    }
+
+    #[test]
+    fn a_missing_feature_names_no_flag_in_its_plain_reason() {
+        for kind in Kind::ALL {
+            let (what, design) = (kind.rules().feature, "ring".into());
+            let refusal = RequestError::Unsupported { message_id: String::new(), what, design }
+                .advising(&[Kind::NEEDS_RAFT]);
+            assert!(!refusal.plain_reason.as_deref().unwrap_or(what).contains("--"), "{kind}");
+        }
     }
 
     #[test]

@@ -119,8 +119,8 @@ pub enum RequestError {
     },
     /// `TOO_MANY_ROOMS`: enter an existing room, or ask for a higher limit.
     #[error(
-        "the limit of {rooms} rooms is reached ({setting}); join an existing room, or ask the operator to raise the \
-         limit"
+        "{} ({setting}); join an existing room, or ask the operator to raise the limit",
+        rooms_reached(*rooms)
     )]
     TooManyRooms {
         /// The id of the request.
@@ -351,6 +351,11 @@ pub enum RequestError {
         /// What it once had and now lacks.
         reason: String,
     },
+}
+
+/// The beginning of the text of [`RequestError::TooManyRooms`].
+pub(super) fn rooms_reached(rooms: usize) -> String {
+    format!("the limit of {rooms} rooms is reached")
 }
 
 /// The text of [`RequestError::JoinFirst`].

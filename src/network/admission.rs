@@ -245,16 +245,14 @@ impl ConnectionManager {
         };
         let most = self.settings.clients_max;
         let why = if clients >= most {
-            Some(format!(
-                "{clients} clients are connected; the limit is {most} (--connections-max)"
-            ))
+            Some(format!("{clients} clients are connected; the limit is {most}{IN_ALL}"))
         } else {
             let most = self.settings.clients_per_address_max?;
             let source = remote_source(self.connection(conn)?.peer().ip())?;
             let clients = self.door.sources.lock().get(&source).copied().unwrap_or(0);
             (clients >= most).then(|| {
                 format!(
-                    "{clients} clients are connected from {source}; the limit is {most} (--connections-per-address)"
+                    "{clients} clients are connected from {source}; the limit is {most}{PER_ADDRESS}"
                 )
             })
         };
@@ -315,6 +313,11 @@ impl ConnectionManager {
         ]
     }
 }
+
+const IN_ALL: &str = " (--connections-max)";
+const PER_ADDRESS: &str = " (--connections-per-address)";
+/// The flags that a reason of `why_no_client` names.
+pub(crate) const CLIENT_SETTINGS: [&str; 2] = [IN_ALL, PER_ADDRESS];
 
 /// `TOO_MANY_CONNECTIONS` that answers no request.
 fn too_many(reason: String) -> RequestError {

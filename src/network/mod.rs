@@ -71,6 +71,7 @@ pub(crate) mod host_names;
 ))]
 pub(crate) mod http_client;
 
+pub(crate) use admission::CLIENT_SETTINGS;
 pub use batch::{Batch, Inbound};
 pub use connection_manager::ConnectionManager;
 pub use frames::Frames;

@@ -138,7 +138,10 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         match request.msg.kind() {
             Kind::Heartbeat => Ok(()),
             Kind::Users => core.answer_users(request, |_| true, |_, _| {}),
-            _ => Err(core.unsupported(request.msg, request.msg.rules().feature).into()),
+            _ => {
+                let error = core.unsupported(request.msg, request.msg.rules().feature);
+                Err(error.advising(&[Kind::NEEDS_RAFT]).into())
+            }
         }
     }
 

@@ -276,6 +276,9 @@ impl Rules {
 }
 
 impl Kind {
+    /// The advice for operators with which the name of a feature can end.
+    pub(crate) const NEEDS_RAFT: &str = "; start all servers with --design raft";
+
     /// Every type, in the order of declaration.
     pub const ALL: &[Self] = Self::VARIANTS;
 

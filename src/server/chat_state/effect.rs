@@ -121,7 +121,10 @@ pub(crate) enum Denial {
 impl Denial {
     /// The refusal of the request `id`. Its `entry` only supplies names.
     pub(crate) fn to_error(self, id: &str, entry: &Message) -> RefusedRequest {
-        self.released_error(id, entry).because(self.cause())
+        match self {
+            Self::QuotaExceeded(quota) => over_quota(id, quota),
+            _ => self.released_error(id, entry).because(self.cause()),
+        }
     }
 
     pub(crate) fn cause(self) -> Cause {
@@ -225,12 +228,14 @@ impl Denial {
             Self::NoFile => {
                 no_change("there is no such file, or it has expired; a message takes 10")
             }
-            Self::QuotaExceeded(quota) => limit(format!(
-                "your files would exceed the quota of {} (--file-quota)",
-                size_text(quota)
-            )),
+            Self::QuotaExceeded(quota) => over_quota(id, quota).error,
         }
     }
+}
+
+fn over_quota(id: &str, quota: u64) -> RefusedRequest {
+    let reason = format!("your files would exceed the quota of {}", size_text(quota));
+    RefusedRequest::limit(id, reason, "--file-quota")
 }
 
 /// Whether a note has changed something, or why it is refused.

@@ -7,6 +7,7 @@ use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome, Wishes
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::{check_name, missing, parse};
 use crate::domain::{Content, Kind, RequestError, Secret};
+use crate::network::CLIENT_SETTINGS;
 use crate::server::ServerNode;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
@@ -62,7 +63,8 @@ impl ServerNode {
         let request = Request { session, user, msg, ..request };
         if let Some(reason) = step.cm.why_no_client(conn, session) {
             let message_id = msg.message_id.clone();
-            return Err(RequestError::TooManyConnections { message_id, reason }.into());
+            let error = RequestError::TooManyConnections { message_id, reason };
+            return Err(error.advising(&CLIENT_SETTINGS).into());
         }
         let logged_in = self.engine.admit(&mut self.core, request, &join, &wishes)?;
         self.core.take_session(session, step);

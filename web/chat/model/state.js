@@ -33,8 +33,8 @@ export const knowsServers = () => chat.role === "admin" || (document.body.datase
 export const isModerator = (room) =>
   room.listing?.moderates === true || room.moderators.has(room.me) || (!room.isConversation && ["moderator", "admin"].includes(chat.role ?? ""));
 
-/** @param {string} reason of a server's error @returns {string} without the advice for operators, unless the user is one */
-export const inPlainWords = (reason) => (knowsServers() ? reason : reason.replace(/ \([^()]*--[a-z][^()]*\)|; [^;]* (--[a-z]|operator)[^;]*/g, ""));
+/** @param {{reason: string, plain_reason?: string}} error the content of an ERROR @returns {string} without the advice for operators, unless the user is one */
+export const inPlainWords = ({ reason, plain_reason: plain = reason }) => (knowsServers() ? reason : plain);
 
 /** Executes a step of the session. @param {object} step */
 export const act = (step) => chat.connection.do(step);

@@ -128,7 +128,7 @@ export class Connection {
     } catch {
       return;
     }
-    if (message.type === "ERROR" && message.content?.reason) message.content.reason = inPlainWords(message.content.reason);
+    if (message.type === "ERROR" && message.content?.reason) message.content.reason = inPlainWords(message.content);
     // A server that sends a page away has chosen the moment.
     this.#wasOnline = this.session.isOnline && message.content?.code !== "SERVER_STOPPING";
     this.do(this.session.receive(message, Date.now()));

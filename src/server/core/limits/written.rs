@@ -18,8 +18,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::RequestError;
 use crate::domain::content::Limit;
+use crate::domain::{RefusedRequest, RequestError};
 use crate::fairness::{Buckets, Drain, remote_source};
 use crate::network::ConnId;
 use crate::server::core::{Core, Handled};
@@ -167,8 +167,7 @@ impl Core {
         if self.quotas.written.refused_for_memory.is_power_of_two() {
             log::warn!("{reason}; {MEMORY_REMEDY}");
         }
-        let reason = format!("{reason} (--history-memory-max)");
-        Err(RequestError::LimitReached { message_id: message_id.into(), reason }.into())
+        Err(RefusedRequest::limit(message_id, reason, "--history-memory-max").into())
     }
 
     /// Whether the user of `session` may write more.
@@ -193,12 +192,12 @@ impl Core {
             Writer::Guest(_) => "the session of a guest".into(),
             Writer::Address(address) => format!("the address {address}"),
         };
-        let reason = format!("{writer} has reached the limit of {bytes} bytes a day ({setting})");
+        let reason = format!("{writer} has reached the limit of {bytes} bytes a day");
         self.quotas.written.refused += 1;
         if self.quotas.written.refused.is_power_of_two() {
-            log::warn!("{reason}");
+            log::warn!("{reason} ({setting})");
         }
-        Err(RequestError::LimitReached { message_id: message_id.into(), reason }.into())
+        Err(RefusedRequest::limit(message_id, reason, setting).into())
     }
 
     /// Counts `messages` messages of `session`, whose texts have `bytes` bytes in total.

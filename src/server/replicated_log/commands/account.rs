@@ -21,7 +21,7 @@ use crate::domain::content::{
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse, tag_of};
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
-use crate::domain::{Cause, Content, Entry, Kind, Message, RequestError, Secret};
+use crate::domain::{Cause, Content, Entry, Kind, Message, RefusedRequest, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::FactorProof;
@@ -218,36 +218,37 @@ fn check_change(
     core: &Core,
     msg: &Message,
     change: &AccountContent,
-) -> Result<(), RequestError> {
+) -> Result<(), RefusedRequest> {
     check_id(msg)?;
     if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
         && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
     {
-        return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost"));
+        return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost").into());
     }
     let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
     match change {
         AccountContent::Add { .. } if storage.count_accounts() >= accounts_max => {
-            let reason = format!("there are {accounts_max} accounts (--accounts-max)");
-            Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+            let reason = format!("there are {accounts_max} accounts");
+            Err(RefusedRequest::limit(&msg.message_id, reason, "--accounts-max"))
         }
         AccountContent::Access { room, .. }
             if !storage.has_space_for_access_list(room, rooms_max) =>
         {
-            let reason = format!("{rooms_max} rooms have an access list (--rooms-max)");
-            Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+            let reason = format!("{rooms_max} rooms have an access list");
+            Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max"))
         }
         AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
-            Err(invalid(msg, "the id of a token has 32 digits"))
+            Err(invalid(msg, "the id of a token has 32 digits").into())
         }
         AccountContent::Add { name, .. } if storage.is_erasing(name) => {
-            Err(invalid(msg, "the messages of this name are still being deleted; try again soon"))
+            Err(invalid(msg, "the messages of this name are still being deleted; try again soon")
+                .into())
         }
         AccountContent::Erase { .. } => {
-            why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
+            why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason).into()))
         }
         AccountContent::Listed { .. } | AccountContent::Done => {
-            Err(invalid(msg, "this content is an answer; send a request"))
+            Err(invalid(msg, "this content is an answer; send a request").into())
         }
         _ => Ok(()),
     }

@@ -1,7 +1,7 @@
 //! CREATE: an account makes a private room, or finds or makes a group.
 
 use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite, must_have_account};
-use crate::domain::RequestError;
+use crate::domain::RefusedRequest;
 use crate::domain::content::Create;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::server::chat_state::{Denial, members_of};
@@ -31,10 +31,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let is_new = !is_known_group && !engine.storage.contains(session, &msg.message_id);
     let most = core.config.limits.rooms_max;
     if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
-        let reason = format!("there are {most} private rooms and groups (--rooms-max)");
-        return Err(
-            RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into()
-        );
+        let reason = format!("there are {most} private rooms and groups");
+        return Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max").into());
     }
     if is_new && !is_group {
         check_name(msg, "room name", &msg.room_id)?;

@@ -13,7 +13,7 @@ use crate::domain::emoji::own_name;
 use crate::domain::ids::Name;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::domain::{Kind, RequestError, Token, TokenId};
+use crate::domain::{Kind, RefusedRequest, RequestError, Token, TokenId};
 use crate::input::{address::meeting_url, keyword};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::accounts::ways_in::WayIn;
@@ -132,7 +132,8 @@ pub(crate) fn open_invitation(
     core: &Core,
     request: Request,
     join: &ClientJoin,
-) -> Result<Option<TokenId>, RequestError> {
+) -> Result<Option<TokenId>, RefusedRequest> {
+    const SETTING: &str = " (--accounts-max)";
     let Request { user, msg, step, .. } = request;
     let token = join.password.as_deref().filter(|_| !names_address(msg)).and_then(Token::parse);
     let id = token.map(|token| token.id());
@@ -147,7 +148,7 @@ pub(crate) fn open_invitation(
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
         "this name is taken; choose another one"
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
-        "another account would exceed the limit of this chat (--accounts-max)"
+        &format!("another account would exceed the limit of this chat{SETTING}")
     } else {
         return Ok(id);
     };
@@ -155,5 +156,6 @@ pub(crate) fn open_invitation(
         message_id: msg.message_id.clone(),
         reason: reason.into(),
         later: false,
-    })
+    }
+    .advising(&[SETTING]))
 }

@@ -4,7 +4,7 @@ use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
 use crate::domain::content::membership::RoomChange;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::domain::{Message, RequestError};
+use crate::domain::{Message, RefusedRequest, RequestError};
 use crate::input::name::readable;
 use crate::server::chat_state::Denial;
 use crate::server::core::Request;
@@ -49,10 +49,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     let most = core.config.limits.rooms_max;
     if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
-        let reason = format!("{most} rooms have a title or an access list (--rooms-max)");
-        return Err(
-            RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into()
-        );
+        let reason = format!("{most} rooms have a title or an access list");
+        return Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max").into());
     }
     let entry = request.entry(&change).in_room(room_id);
     if change.is_new {

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::Ticket;
-use crate::domain::{Index, Key, Kind, Message, RequestError};
+use crate::domain::{Index, Key, Kind, Message, RefusedRequest, RequestError};
 use crate::input::quantity::size_text;
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
@@ -87,10 +87,10 @@ impl LocalFiles {
         }
         if upload.size > core.settings.file_bytes_max {
             let reason = format!(
-                "the file has {size}, and the limit is {} (--file-bytes-max)",
+                "the file has {size}, and the limit is {}",
                 size_text(core.settings.file_bytes_max)
             );
-            return Err(RequestError::LimitReached { message_id, reason }.into());
+            return Err(RefusedRequest::limit(&message_id, reason, "--file-bytes-max").into());
         }
         if upload.size > free_bytes {
             let reason = format!(

@@ -96,7 +96,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
         Push::Test if !settings::push::is_enabled(engine, core) => {
-            return Err(refused("the chat's setting push is disabled; ask its operator").into());
+            let advice = "; ask its operator";
+            let error = refused(&format!("the chat's setting push is disabled{advice}"));
+            return Err(error.advising(&[advice]).into());
         }
         Push::Test => {
             must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;

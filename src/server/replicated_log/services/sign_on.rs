@@ -18,7 +18,7 @@ use crate::domain::content::login::{SignOn, SignOnStatus};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Rejection, Verdict};
 use crate::domain::request_checks::invalid;
-use crate::domain::{Kind, Message, RequestError, Token, TokenId};
+use crate::domain::{Kind, Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::network::ConnId;
 use crate::server::chat_state::Account;
@@ -149,7 +149,9 @@ pub(crate) fn request(
     let refused = |reason| RequestError::NotAllowed { message_id: message_id.clone(), reason };
     let failed = |reason| RequestError::NotReady { message_id: message_id.clone(), reason };
     if engine.services.sign_on.jobs.is_none() {
-        return Err(refused("this server has no identity provider (--oidc-issuer)".into()).into());
+        let setting = " (--oidc-issuer)";
+        let error = refused(format!("this server has no identity provider{setting}"));
+        return Err(error.advising(&[setting]).into());
     }
     let key = (message_id.clone(), token_id(&asked));
     let known = engine.services.sign_on.by_conn.remove(&conn).filter(|it| it.request == key);
@@ -177,7 +179,7 @@ pub(crate) fn request(
         }
         Some((_, Stage::Judged(Verdict::Refused(why)))) => {
             refusals.note(&asked, why.clone(), step.wall_ms);
-            return Err(refused(why.reason).into());
+            return Err(refused(why.reason).advising(why.advice).into());
         }
         Some((_, Stage::Judged(Verdict::Failed(reason)))) => {
             refusals.note(&asked, (&reason).into(), step.wall_ms);
@@ -197,7 +199,7 @@ pub(crate) fn request(
         }
         Some((_, Stage::Applied(Some(denial), name))) => {
             let refusal = denial.to_error(&message_id, msg);
-            refusals.note(&asked, rejection(&refusal.error, &name), step.wall_ms);
+            refusals.note(&asked, rejection(&refusal, &name), step.wall_ms);
             return Err(refusal.into());
         }
         Some((_, Stage::Applied(None, _))) => {
@@ -225,8 +227,8 @@ fn grant(storage: &ReplicatedStorage, core: &Core, request: Request, asked: &Sig
     Some(())
 }
 
-fn rejection(error: &RequestError, who: &str) -> Rejection {
-    Rejection { reason: error.to_string(), found: format!("Who: {who:?}.") }
+fn rejection(refusal: &RefusedRequest, who: &str) -> Rejection {
+    Rejection { found: format!("Who: {who:?}."), ..refusal.to_string().into() }
 }
 
 /// The entry for a verified `identity`, unless it has to choose a name first.
@@ -252,7 +254,7 @@ fn admit(
                 choosing.begin(token, identity, step.now);
                 return Err(Blocked::RefuseAs(error, needed));
             }
-            Err(error)
+            Err(error.into())
         }
     };
     choosing.end(token);
@@ -293,7 +295,7 @@ fn entry_of(
     msg: &Message,
     asked: SignOn,
     identity: Identity,
-) -> Result<SignedOn, RequestError> {
+) -> Result<SignedOn, RefusedRequest> {
     let token = token_id(&asked).ok_or_else(|| invalid(msg, "it asks for no token"))?;
     let mut signed =
         SignedOn { identity, token, source: Source::Jwt, device: String::new(), link: None };
@@ -313,8 +315,8 @@ fn entry_of(
         && signed.link.is_none()
         && storage.people.name_of_subject(&signed.identity.subject).is_none()
     {
-        let reason = format!("there are {most} accounts (--accounts-max)");
-        return Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason });
+        let reason = format!("there are {most} accounts");
+        return Err(RefusedRequest::limit(&msg.message_id, reason, "--accounts-max"));
     }
     Ok(signed)
 }

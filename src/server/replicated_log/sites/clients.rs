@@ -185,5 +185,5 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
     let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
-    Err(RefusedRequest { error, cause: Cause::AccountElsewhere, site_url }.into())
+    Err(RefusedRequest { site_url, ..error.because(Cause::AccountElsewhere) }.into())
 }

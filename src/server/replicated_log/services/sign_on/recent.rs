@@ -17,7 +17,7 @@ pub(super) struct Refusals(pub(super) Vec<RefusedSignOn>);
 
 impl Refusals {
     pub(super) fn note(&mut self, asked: &SignOn, why: Rejection, at_ms: u64) {
-        let (Rejection { reason, found }, is_jwt) = (why, matches!(asked, SignOn::Jwt { .. }));
+        let (Rejection { reason, found, .. }, is_jwt) = (why, matches!(asked, SignOn::Jwt { .. }));
         let alike = self.0.iter().enumerate().filter(|(_, it)| it.is_jwt == is_jwt);
         let same = alike.clone().find(|(_, it)| it.reason == reason && it.found == found);
         let count = same.map_or(1, |(_, it)| it.count.saturating_add(1));

@@ -117,6 +117,7 @@ pub(super) fn check(
         return Err(Rejection {
             reason,
             found: format!("Issuer: {issuer}. Audience: {audience}."),
+            advice: &[],
         });
     }
     Ok(None)

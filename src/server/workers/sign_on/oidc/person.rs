@@ -34,6 +34,7 @@ pub(super) fn identity_in(
         Rejection {
             reason,
             found: format!("Who: {who}. Groups: {groups}. Claims: {}.", listed(&names)),
+            advice: &[CLAIM_SETTINGS, GROUPS_SETTING, DOMAINS_SETTING],
         }
     })?;
     Ok(Identity {
@@ -90,6 +91,11 @@ fn groups_in<'a>(claims: &'a Value, path: &str) -> Vec<&'a str> {
     }
 }
 
+// The flags that a refusal of `check_allowed` names.
+const CLAIM_SETTINGS: &str = " (--oidc-groups-claim, --oidc-scopes)";
+const GROUPS_SETTING: &str = " (--oidc-groups)";
+const DOMAINS_SETTING: &str = " (--oidc-domains)";
+
 fn check_allowed(settings: &ProviderSettings, claims: &Value) -> Result<(), String> {
     let ProviderSettings { groups, groups_claim, domains, .. } = settings;
     let own = groups_in(claims, groups_claim);
@@ -105,14 +111,14 @@ fn check_allowed(settings: &ProviderSettings, claims: &Value) -> Result<(), Stri
         return Ok(());
     }
     let of_groups = (!groups.is_empty()).then(|| match own[..] {
-        [] => format!("the provider names no group in the claim {groups_claim:?} (--oidc-groups-claim, --oidc-scopes)"),
-        _ => "you are in none of its groups (--oidc-groups)".into(),
+        [] => format!("the provider names no group in the claim {groups_claim:?}{CLAIM_SETTINGS}"),
+        _ => format!("you are in none of its groups{GROUPS_SETTING}"),
     });
     let of_domains = (!domains.is_empty()).then(|| match domain {
         None => format!(
-            "the provider has not verified your address in the claim {proof:?} (--oidc-domains)"
+            "the provider has not verified your address in the claim {proof:?}{DOMAINS_SETTING}"
         ),
-        Some(_) => "your address is in none of its domains (--oidc-domains)".into(),
+        Some(_) => format!("your address is in none of its domains{DOMAINS_SETTING}"),
     });
     let details: Vec<String> = of_groups.into_iter().chain(of_domains).collect();
     Err(format!("this chat is not open to you: {}", details.join(", and ")))
