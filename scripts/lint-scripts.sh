@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-javascript=() typed_javascript=() python=() typed=() shell=()
+javascript=() typed_web=() typed_javascript=() python=() typed=() shell=()
 while IFS= read -r -d '' file; do
     if [ ! -f "$file" ] || grep -qxF -- "$file" scripts/lint-exempt.txt; then continue; fi
     # A program without an extension names its language in its first line.
@@ -13,7 +13,8 @@ while IFS= read -r -d '' file; do
     [[ ${file##*/} == *.* ]] || IFS= read -r -n 100 first <"$file" || true
     if [[ $file =~ \.[cm]?js$ || $first =~ ^#!.*node ]]; then
         javascript+=("$file")
-        [[ /$file == */tests/* ]] || grep -qxF -- "$file" scripts/types-exempt.txt || typed_javascript+=("$file")
+        if [[ /$file == */tests/* ]] || grep -qxF -- "$file" scripts/types-exempt.txt; then continue; fi
+        if [[ $file == web/* ]]; then typed_web+=("$file"); else typed_javascript+=("$file"); fi
     elif [[ $file == *.py || $first =~ ^#!.*python ]]; then
         python+=("$file")
         [[ /$file =~ /(tests|irctest)/|/test[-_][^/]*$ ]] || typed+=("$file")
@@ -22,11 +23,16 @@ while IFS= read -r -d '' file; do
     fi
 done < <(git ls-files -z --cached --others --exclude-standard)
 
-# tsc also reads the older scripts that a new one imports. Their errors do not count.
+# tsc checks web/ by its jsconfig.json, as an editor does. The other scripts get the same options.
+mkdir -p target
+printf -v others '"../%s",' "${typed_javascript[@]}"
+echo "{\"extends\": \"../web/jsconfig.json\", \"files\": [${others%,}]}" >target/other-scripts.json
+
+# tsc also reads the older scripts. Their errors do not count.
 # shellcheck disable=SC2317,SC2329 # `lint` calls it.
 tsc() {
     local output
-    output=$(command tsc --noEmit --pretty false --allowJs --checkJs --strict --target esnext --module esnext --moduleResolution bundler "$@" 2>&1) && return
+    output=$(command tsc --pretty false "$@" 2>&1) && return
     ! awk -F '(' 'NR == FNR { old[$0]; next } !/^ / { shown = !($1 in old) } shown' scripts/types-exempt.txt - <<<"${output:-tsc failed}" | grep .
 }
 
@@ -47,7 +53,8 @@ lint() {
 }
 
 lint 'micromamba install -c conda-forge biome' ${#javascript[@]} biome lint --error-on-warnings --max-diagnostics=none "${javascript[@]}"
-lint 'micromamba install -c conda-forge typescript' ${#typed_javascript[@]} tsc "${typed_javascript[@]}"
+lint 'micromamba install -c conda-forge typescript' ${#typed_web[@]} tsc --project web/jsconfig.json
+lint 'micromamba install -c conda-forge typescript' ${#typed_javascript[@]} tsc --project target/other-scripts.json
 lint 'pip install ruff' ${#python[@]} ruff check --quiet --no-cache "${python[@]}"
 lint 'pip install mypy' ${#typed[@]} mypy --strict --no-error-summary --scripts-are-modules --cache-dir target/mypy "${typed[@]}"
 lint 'apt-get install shellcheck' ${#shell[@]} shellcheck --external-sources "${shell[@]}"

@@ -9,38 +9,6 @@ from tests.harness.browser import Case
 from tests.harness.servers import DEADLINE, ENV, PROGRAM
 
 LABORATORY = Path(PROGRAM).with_name("roundtable-lab")
-# Two messages from n1 to n2: the first seems to arrive before it was sent, the second never arrives.
-TWO_MESSAGES = """return (async () => {
-    const { Story } = await import('/cluster/story.js');
-    const story = new Story(() => {}), at = performance.now() - 200;
-    for (const id of ['n1', 'n2']) Object.assign(story.line(id), { link: 'up', linkAt: at });
-    const chat = { type: 'CHAT', say: 'hello' };
-    story.hear({ ...chat, at, node: 'n2', kind: 'receive', peers: ['n1'], frame: 'n1:1' });
-    story.hear({ ...chat, at: at + 1, node: 'n1', kind: 'send', peers: ['n2'], frame: 'n1:1' });
-    story.hear({ ...chat, at: at + 9, node: 'n1', kind: 'send', peers: ['n2'], frame: 'n1:2' });
-    story.release();
-    story.release(at + 10000);
-    return story.arrows.map(({ from, to, towards }) => (to ? to.place > from.place : towards.id));
-})()"""
-# Gives the banner for servers that are written `n1 LEADER 2 n1,n2` (id, state, term, live servers), and the words on some arrows.
-BANNERS_AND_WORDS = """return (async () => {
-    const { headline, situationOf } = await import('/cluster/situation.js');
-    const { meaningOf } = await import('/cluster/story.js');
-    const banner = (...servers) => headline(situationOf(servers.map((server) => {
-        const [id, state, term, live] = server.split(' ');
-        return { id, state, term, leader: '', link: state === 'DOWN' ? 'down' : 'up', linkAt: -Infinity, view: live && { live: live.split(',') } };
-    }))).text;
-    const word = (say) => meaningOf({ type: 'ELECTION', node: 'n1', say });
-    return [
-        banner('n1 FOLLOWER 2 n1,n2', 'n2 LEADER 2 n1,n2', 'n3 DOWN 0'),
-        banner('n1 FOLLOWER 2 n1,n2', 'n2 LEADER 2 n1,n2', 'n3 LEADER 1 n3'),
-        banner('n1 FOLLOWER 2 n1,n2', 'n2 LEADER 2 n1,n2,n3', 'n3 FOLLOWER 2 n2,n3'),
-        banner('n1 ELECTION_IN_PROGRESS 2 n1,n2', 'n2 LOOKING 2 n1,n2'),
-        banner('n1 DOWN 0', 'n2 DOWN 0'),
-        word('probe, d 2, id n4, k 2, toward left'),
-        word('reply, d 1, id n4, k 0, toward left'),
-    ];
-})().then((all) => JSON.parse(JSON.stringify(all)))"""
 # Gives the caption of a log whose entry 2 of term 1 was not committed, and then is committed with term 1, or with term 2.
 CAPTIONS = """return (async () => {
     const { drawLogs, withMemory } = await import('/cluster/logs.js');
@@ -55,20 +23,10 @@ REFUSE = "window.WebSocket = class extends WebSocket { constructor(url) { super(
 
 
 class LiveView(Case):
-    def test_each_server_has_the_page_whose_arrows_point_down_and_whose_words_are_true(self):
+    def test_each_server_has_the_page_which_shows_the_roles_and_an_overwritten_entry(self):
         page = self.browser(self.cluster(["127.0.0.1"] * 2, design="ring").url() + "cluster")
         roles = "return Array.from(document.querySelectorAll('#heads section'), (head) => head.dataset.role).sort()"
         page.until("both servers are shown, and who leads", lambda: page.js(roles) == ["follower", "leader"])
-        self.assertEqual(page.js(TWO_MESSAGES), [True, "n2"])
-        self.assertEqual(page.js(BANNERS_AND_WORDS), [
-            "n2 leads in term 2. n3 is dead.",
-            "2 leaders: n2 in term 2 and n3 in term 1. The network is split: n1 n2 | n3.",
-            "n2 leads in term 2. The link n1\u2013n3 is cut.",
-            "No leader: n1 campaigns.",
-            "This browser reaches no server.",
-            {"text": "n4 2/4", "candidate": "n4", "phase": "2"},
-            {"text": "", "isReply": True},
-        ])
         self.assertEqual(page.js(CAPTIONS), [None, "At n1, entry 2 of term 1 was overwritten."])
 
     def test_a_server_that_only_the_browser_cannot_reach_is_not_called_dead(self):

@@ -82,7 +82,6 @@ class Guests(Case):
     def test_a_page_goes_on_after_a_reload_and_runs_nothing_that_others_wrote(self):
         cluster = self.cluster(["127.0.0.1"], design="ring")
         page = join(self.browser("about:blank"), cluster.url(), "ann")
-        self.assertEqual(len(page.js(f"return ({(HERE / 'session.js').read_text()})((name) => import(`/chat/${{name}}`))")), 16)
         payloads = (HERE / "payloads.txt").read_text().removesuffix("\n").split("\n")
         with Client(cluster.servers[0], "mallory") as mallory:
             for payload in payloads:

@@ -44,9 +44,6 @@ class TypedLines(Case):
 
     def test_a_room_gets_only_the_texts_of_the_table(self):
         page, texts = self.page, [text for _, text in CASES["texts"]]
-        each = "return import('./chat/messages/commands.js').then((module) => arguments[1].map(module[arguments[0]]))"
-        self.assertEqual(page.js(each, "split", COMMANDS), [{"word": word, "rest": rest} for _, word, rest in CASES["commands"]])
-        self.assertEqual(page.js(each, "asTyped", texts), [line for line, _ in CASES["texts"]])
         self.assert_refused([line for line, word, _ in CASES["commands"] if word not in ("msg", "?")] + ["/call", "/mute bob"])
         for refused_by_server in ["/kick @nobody", "/invite nobody"]:
             submit(page, refused_by_server)

@@ -1,6 +1,5 @@
 """The field and its buttons, and what the page offers to the first user of a room."""
 
-import os
 from pathlib import Path
 
 from tests.browser.test_parts import fill
@@ -32,24 +31,23 @@ def draft(page):
 
 
 class Commands(Case):
-    def test_random_selections_and_pasted_html(self):
-        """ROUNDS=5000 formats more texts."""
+    def test_pasted_html(self):
         page = self.browser(self.cluster(["127.0.0.1"]).url())
         checks, payloads = (Path(__file__).with_name(name).read_text() for name in ("editing.js", "payloads.txt"))
-        modules = "Promise.all(['formatted', 'editing', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
+        modules = "Promise.all(['formatted', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
         script = f"const check = {checks} return {modules}.then((modules) => check(...modules, ...arguments))"
-        nothing = {"selections": [], "examples": [], "pastes": [], "attacks": []}
+        nothing = {"pastes": [], "attacks": []}
         self.maxDiff = None
         self.addCleanup(page.call, "/timeouts", page.call("/timeouts"))
         page.call("/timeouts", {"script": 120_000})
         page.js(WATCH)
-        self.assertEqual(page.js(script, [], int(os.environ.get("ROUNDS", "400"))), nothing)
+        self.assertEqual(page.js(script, []), nothing)
         self.assertEqual(page.js("return refused"), [])
 
         # The page's policy must not be what stops an attack.
         page.devtools("Page.setBypassCSP", enabled=True)
         page.reload()
-        self.assertEqual(page.js(script, payloads.splitlines(), 0), nothing)
+        self.assertEqual(page.js(script, payloads.splitlines()), nothing)
         loaded = "performance.getEntriesByType('resource').filter(({ name }) => name.includes('loaded')).length"
         self.assertEqual(page.js(f"return [window.pwned, {loaded}]"), [None, 0])
 

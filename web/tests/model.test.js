@@ -1,0 +1,45 @@
+// What the page knows of a room, and which words of a refusal a user sees.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import "./browser_globals.js";
+import { Room } from "../chat/model/rooms.js";
+import { chat, inPlainWords } from "../chat/model/state.js";
+
+const said = (seq, content = `text ${seq}`, sender = "bob") => ({ sender_id: sender, message_id: `m${seq}`, content, timestamp: 10 * seq, seq });
+const indexes = (room) => room.messages.map(({ seq }) => seq);
+
+test("history and live messages that overlap are shown once, in order", () => {
+  const room = new Room("lobby", "ann");
+  room.add(said(3), true);
+  assert.equal(room.addHistory([said(1), said(2), said(3)]), 2);
+  assert.equal(room.add(said(3), true), undefined);
+  assert.deepEqual(indexes(room), [1, 2, 3]);
+});
+
+test("the messages of others after the marker are unread, until they are deleted or read", () => {
+  const room = new Room("lobby", "ann", 10);
+  room.addHistory([said(1), said(2, "@ann?"), said(3, "mine", "ann")]);
+  room.add(said(4), false);
+  assert.deepEqual([room.unread, room.mentions, room.newFrom.seq], [2, 1, 2]);
+  room.remove("bob", "m2");
+  assert.deepEqual([room.unread, room.mentions, room.newFrom.seq], [1, 0, 4]);
+  assert.deepEqual([room.markRead(), room.unread, room.readUntil, room.markRead()], [true, 0, 40, false]);
+});
+
+test("a reply stays in its thread, unless it was also sent to the room", () => {
+  const room = new Room("lobby", "ann");
+  room.updates.set(2, { content: { thread: 1 } }).set(3, { content: { thread: 1, in_room: true } });
+  room.addHistory([said(1), said(2), said(3)]);
+  assert.deepEqual(indexes(room), [1, 3]);
+});
+
+test("only an admin sees the advice for operators, and the words of a refusal decide nothing", () => {
+  const limit = { reason: "too large (--file-bytes-max); ask the operator to raise the limit", plain_reason: "too large" };
+  const quoting = { reason: 'there is no room "a (--b)"' };
+  document.body.dataset.guests = "no";
+  chat.role = "member";
+  assert.deepEqual([limit, quoting].map(inPlainWords), ["too large", quoting.reason]);
+  chat.role = "admin";
+  assert.deepEqual([limit, quoting].map(inPlainWords), [limit.reason, quoting.reason]);
+});
