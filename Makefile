@@ -58,6 +58,8 @@ textbook-test: ### run the textbook's tests alone
 
 ##@ The team's chat
 
+# A reload in the browser shows an edit in web/.
+chat cluster: export ROUNDTABLE_PAGE_FOLDER ?= $(CURDIR)/web
 chat: DATA = data/chat
 chat: build ### run the whole chat on three servers until ctrl-c, and print the first admin's link
 	@exec sh scripts/chat.sh "$(PROGRAM)" $(call quote,$(DATA)) '$(PORT1)' '$(PORT2)' '$(PORT3)' $(OPTIONS)

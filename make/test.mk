@@ -17,7 +17,7 @@ PROCESS_TESTS = 3
 # alternate with stages that wait.
 SUITES_ALL = test course-test test-browser operation-test model-test workspace-test sites-test slow-unit-test test-api
 SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test bots-test replay-test push-test
-SUITES_ALL += textbook-copy-test deploy-quick-check
+SUITES_ALL += textbook-copy-test deploy-quick-check web-test
 STAGES_AT_ONCE = 3
 # Makes a stage use the build of `make build-tests`. The tests of the textbooks are then a part of `make workspace-test`.
 SHARED_BUILD = BUILD=true FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true
@@ -29,7 +29,7 @@ OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
-.PHONY: replay-test list-stages test-long slow-unit-test process-test workspace-test
+.PHONY: web-test replay-test list-stages test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
@@ -72,6 +72,9 @@ test-api: build ## the HTTP API of real servers, also with the data of earlier r
 
 replay-test: build ## requests and commands get the answers, and have the effects, that earlier releases have recorded
 	$(PYTHON) tests.replay
+
+web-test: ## the logic of the pages, without a browser or a server (Node 20 or later)
+	node --test web/tests/*.test.js
 
 test-browser: ## the pages in Chromium, after `make build` (Debian's chromium-driver and libnss3-tools; pip install aiosmtpd http-ece)
 	$(BROWSER_TEST)

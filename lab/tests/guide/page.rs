@@ -32,6 +32,7 @@ pub(crate) fn manual() -> Vec<Page> {
         "SECURITY.md",
         "deploy/README.md",
         "textbook/README.md",
+        "web/README.md",
     ];
     let others = others.map(PathBuf::from);
     let paths = files("docs").into_iter().chain(others).filter(|path| is_markdown(path));
