@@ -13,9 +13,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::domain::Address;
+use crate::domain::input::address::SERVER_PORT;
+use crate::domain::input::name;
 use crate::error::StartError;
-use crate::input::address::SERVER_PORT;
-use crate::input::name;
 
 pub(crate) mod addresses;
 mod file;
@@ -23,6 +23,7 @@ pub(crate) mod given;
 pub mod key_file;
 pub(crate) mod moved;
 pub(crate) mod old;
+pub(crate) mod options;
 pub(crate) mod outbound;
 pub(crate) mod outside;
 pub(crate) mod settings;

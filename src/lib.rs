@@ -95,45 +95,29 @@ compile_error!("a server needs a design: choose the feature `ring`, `replicated-
 #[cfg(any(test, fuzzing))]
 extern crate self as roundtable;
 
-mod backoff;
 pub mod cli;
 pub mod client;
 mod compat;
 pub mod config;
 pub mod domain;
 pub mod error;
-pub mod explain;
-mod fairness;
-#[cfg(any(test, fuzzing))]
-pub mod fuzzing;
 pub mod gateway;
 #[cfg(feature = "import")]
 mod import;
-pub mod input;
-pub mod logging;
 pub mod network;
-mod objects;
-pub mod open_files;
-
 #[cfg(feature = "replicated-log")]
 mod search;
 pub mod server;
-#[cfg(any(feature = "import", feature = "web"))]
-#[cfg_attr(
-    not(feature = "import"),
-    allow(dead_code, unused_imports, reason = "what only the import uses")
-)]
-mod slack_text;
 pub mod storage;
-pub mod system_limits;
+mod system;
 #[cfg(any(test, fuzzing))]
 mod testing;
 #[cfg(any(test, fuzzing))]
 #[path = "../tests/testkit/mod.rs"]
 mod testkit;
-pub mod threads;
 pub mod trace;
-pub mod visible;
-pub mod wire;
 
 pub use compat::guide;
+pub use compat::paths::root::*;
+#[cfg(any(test, fuzzing))]
+pub use testing::fuzzing;

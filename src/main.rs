@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[path = "system/allocator.rs"]
 mod allocator;
 
 fn main() -> ExitCode {

@@ -6,11 +6,11 @@ use super::connect::Servers;
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use crate::client::status_query::ask;
+use crate::config::options::choice;
 use crate::domain::content::audit::{AuditPage, AuditRequest};
+use crate::domain::visible::visible_lines;
 use crate::domain::{Kind, Message};
 use crate::error::StartError;
-use crate::input::options::choice;
-use crate::visible::visible_lines;
 
 /// The options of `roundtable audit`.
 #[derive(clap::Args, Clone, Debug)]

@@ -14,10 +14,10 @@ use super::connect::Servers;
 use super::output::{note, say};
 use crate::client::status_query::connected;
 use crate::client::{QueryError, fetch_status};
+use crate::domain::visible::visible;
 use crate::error::StartError;
 use crate::network::TCPConnection;
 use crate::network::tls::{ClientTls, shown_fingerprint};
-use crate::visible::visible;
 
 /// The most bytes that are read of an answer.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;

@@ -24,12 +24,12 @@ use crate::config::key_file::given_key;
 use crate::config::stores::{BucketSettings, Place};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::operation::{Order, Ordered, Progress, Skip, Task};
+use crate::domain::input::quantity::size_text;
+use crate::domain::visible::{visible, visible_lines};
 use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
-use crate::input::quantity::size_text;
-use crate::objects::generations::Backups;
 use crate::server::plans::take_over::waiting_settings;
-use crate::visible::{visible, visible_lines};
+use crate::storage::objects::generations::Backups;
 
 const ASK_EVERY: Duration = Duration::from_millis(250);
 /// For how long a server with an order may not answer. The work itself has no limit.

@@ -17,6 +17,7 @@ use super::page_link::page_of;
 use super::render::local;
 use super::settings::Chat;
 use super::{Outcome, warn};
+use crate::client::explain::certificates::{failed_order, span};
 use crate::client::status_query::ask;
 use crate::client::{QueryError, fetch_status};
 use crate::domain::content::ClusterStatus;
@@ -24,13 +25,12 @@ use crate::domain::content::certificate::{
     CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
 };
 use crate::domain::content::settings::Text;
+use crate::domain::input::address::TypedAddress;
+use crate::domain::visible::visible;
 use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
-use crate::explain::certificates::{failed_order, span};
-use crate::input::address::TypedAddress;
-use crate::input::text::read_text;
 use crate::network::tls::inspection::inspect;
-use crate::visible::visible;
+use crate::system::text::read_text;
 
 const HEADING: &str = "Public certificates";
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";

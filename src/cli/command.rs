@@ -5,7 +5,7 @@ use jiff::{ToSpan, Zoned};
 use crate::client::Change;
 use crate::domain::content::{AccessChange, Away, Kick, Mode, ModeChange, Rename, TopicChange};
 use crate::domain::ids::Name;
-use crate::input::{duration, keyword, name::new_user};
+use crate::domain::input::{duration, keyword, name::new_user};
 
 /// A start time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,10 +21,10 @@ use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
 use crate::domain::content::{ClusterStatus, Release};
+use crate::domain::input::name::{is_converted, readable, spelling};
 use crate::error::StartError;
-use crate::input::name::{is_converted, readable, spelling};
 use crate::network::UDPHandler;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// Why a client does not send its password to a server that it found by discovery.
 const NAMED_ONLY: &str = "a password is sent only to a server that you name";

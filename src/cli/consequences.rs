@@ -20,11 +20,11 @@ use crate::client::status_query::ask;
 use crate::domain::content::audit::{AuditPage, AuditRequest};
 pub(super) use crate::domain::content::plan::Plan;
 use crate::domain::content::plan::{Asks, Intent, PlanAnswer, PlanRequest};
+use crate::domain::input::yes_or_no;
+use crate::domain::visible::visible;
 use crate::domain::{Kind, Message};
 use crate::error::StartError;
-use crate::input::yes_or_no;
 use crate::server::plans;
-use crate::visible::visible;
 
 pub(super) mod table;
 

@@ -9,15 +9,17 @@ use super::args::{ExplainArgs, Format};
 use super::connect::Servers;
 use super::output::{json_line, show};
 use super::render::{Style, counted};
+use crate::client::explain::{
+    Finding, NamedFinding, Weight, address, certificates, diagnose, recovered,
+};
 pub(super) use crate::client::servers::ask_everyone;
 use crate::client::{ChatClient, fetch_status};
 use crate::domain::ClusterName;
 use crate::domain::content::ClusterStatus;
+use crate::domain::visible::visible;
 use crate::error::StartError;
-use crate::explain::{Finding, NamedFinding, Weight, address, certificates, diagnose, recovered};
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
-use crate::visible::visible;
 
 mod chat_address;
 

@@ -3,11 +3,11 @@
 use super::Outcome;
 use super::args::ConnectArgs;
 use super::connect::{Servers, failure, operator};
+use crate::config::options::choice;
 use crate::domain::content::login::LoginRequest;
 use crate::domain::ids::Name;
+use crate::domain::input::name;
 use crate::error::StartError;
-use crate::input::name;
-use crate::input::options::choice;
 
 /// The options of `roundtable factor`.
 #[derive(clap::Args, Clone, Debug)]

@@ -23,10 +23,10 @@ use super::render::{counted, delivery_line, event_line};
 use super::{Outcome, interrupted};
 use crate::client::{ChatClient, ClientEvent, Delivery, SendError};
 pub use crate::compat::options::run_filter as run;
+use crate::domain::visible::visible;
 use crate::error::StartError;
-use crate::input::text::Utf8;
-use crate::threads::Threads;
-use crate::visible::visible;
+use crate::system::text::Utf8;
+use crate::system::threads::Threads;
 
 /// The most unacknowledged messages that are listed.
 const NAMED_MAX: usize = 20;

@@ -19,11 +19,11 @@ use crate::config::outbound::OutboundSettings;
 use crate::domain::content::mail::Email;
 use crate::domain::ids::Name;
 use crate::domain::outbound::Outbound;
+use crate::domain::visible::visible_lines;
 use crate::error::StartError;
 use crate::import::records::{Export, ImportError};
 use crate::import::slack::Fetcher;
 use crate::import::{self, Imported, Link, Options, Stage};
-use crate::visible::visible_lines;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -87,7 +87,8 @@ fn same(text: &str) -> Result<(String, Name), String> {
     let (person, account) = text.split_once('=').unwrap_or((text, text));
     Ok((
         person.into(),
-        crate::input::name::new_user(account).map_err(|fault| format!("the account {fault}"))?,
+        crate::domain::input::name::new_user(account)
+            .map_err(|fault| format!("the account {fault}"))?,
     ))
 }
 

@@ -44,11 +44,11 @@ use crate::client::{ChatClient, ClientEvent, Delivery, Question};
 pub use crate::compat::options::run_interactive as run;
 use crate::domain::content::{AccessChange, AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
+use crate::domain::input::name;
+use crate::domain::visible::visible_lines;
 use crate::domain::{ChatText, Kind};
 use crate::error::StartError;
-use crate::input::name;
-use crate::threads::Threads;
-use crate::visible::visible_lines;
+use crate::system::threads::Threads;
 
 /// After this time without an acknowledgement, the user is informed.
 const SLOW: Duration = Duration::from_secs(2);

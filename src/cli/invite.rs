@@ -10,10 +10,10 @@ use super::{Outcome, compose};
 use crate::client::fetch_status;
 use crate::domain::Key;
 use crate::domain::content::Liveness;
+use crate::domain::visible::visible;
 use crate::error::StartError;
 use crate::network::tls::{Authority, Fingerprint};
 use crate::server::Design;
-use crate::visible::visible;
 
 /// The options of `roundtable invite`.
 #[derive(clap::Args, Clone, Debug)]

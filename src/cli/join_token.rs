@@ -15,9 +15,9 @@ use crate::config::is_loopback;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::enrolment::{Enrolment, Shared};
+use crate::domain::input::trim;
 use crate::domain::{Address, Key, Kind, Message, NodeId, Token};
 use crate::error::StartError;
-use crate::input::trim;
 use crate::network::tls::{Authority, ClientTls, Fingerprint, Trust};
 
 /// How long a token is valid by default.
@@ -41,7 +41,7 @@ pub(super) fn why_unreachable(status: &ClusterStatus) -> Option<String> {
     } else {
         "repeat init with --move --advertise NAME"
     };
-    let address = crate::visible::visible(&status.servers.first()?.address);
+    let address = crate::domain::visible::visible(&status.servers.first()?.address);
     status.servers.iter().all(|server| is_loopback(&server.address)).then(|| {
         format!("Other machines cannot join a chat at {address}. To change that, {remedy}.")
     })
@@ -85,7 +85,7 @@ impl JoinToken {
     /// The line that uses it: a command for a shell, or with Compose a line for `.env`.
     pub(super) fn line(&self) -> String {
         let start = if compose::is_used() { "ROUNDTABLE_JOIN_TOKEN=" } else { "roundtable join " };
-        format!("{start}{}", quoted(&crate::visible::visible(&self.reveal())))
+        format!("{start}{}", quoted(&crate::domain::visible::visible(&self.reveal())))
     }
 
     pub(super) fn is_of(&self, key: &Key) -> bool {

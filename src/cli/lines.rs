@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, Read};
 
-use crate::input::text::BOM;
+use crate::domain::input::BOM;
 
 /// One line of input, without the line ending and without a byte order mark.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -17,9 +17,9 @@ use super::status::names;
 use super::{Outcome, complain, warn};
 use crate::client::{Operator, QueryError, fetch_status};
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
+use crate::domain::visible::visible_lines;
 use crate::domain::{Cause, NodeId};
 use crate::error::StartError;
-use crate::visible::visible_lines;
 
 /// How often the command polls.
 const LOOK: Duration = Duration::from_millis(200);

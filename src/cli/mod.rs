@@ -87,11 +87,11 @@ pub use crate::compat::commands::{dispatch, dispatch_with, run};
 use crate::config::key_file::given_key;
 use crate::config::{self, key_file};
 use crate::domain::content::resolve::Prefer;
+use crate::domain::visible::visible_lines;
 use crate::error::StartError;
-use crate::logging;
 use crate::storage::{OldKey, change_key};
-use crate::threads::Threads;
-use crate::visible::visible_lines;
+use crate::system::logging;
+use crate::system::threads::Threads;
 use args::{ClientOptions, Command, KeyCommand};
 use output::{note, show};
 

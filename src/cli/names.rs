@@ -11,8 +11,8 @@ use crate::client::{ChatClient, QueryError};
 use crate::domain::Message;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
+use crate::domain::input::name::{room, user};
 use crate::error::StartError;
-use crate::input::name::{room, user};
 
 /// How long a client waits to learn its first room.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -38,7 +38,7 @@ pub(super) fn account_in(
     typed: &str,
 ) -> Result<Name, StartError> {
     use crate::domain::content::resolve::only;
-    use crate::input::name::is_converted;
+    use crate::domain::input::name::is_converted;
     if !is_converted(typed, name) || user(typed).as_ref() != Ok(name) {
         return Ok(name.clone());
     }

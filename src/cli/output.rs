@@ -7,7 +7,7 @@ use std::io::Write;
 
 use serde::Serialize;
 
-use crate::visible::visible_json;
+use crate::domain::visible::visible_json;
 
 /// [`println!`] for a standard output that may be closed.
 #[macro_export]

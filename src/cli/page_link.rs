@@ -3,7 +3,7 @@
 use crate::client::fetch_status;
 use crate::config::is_loopback;
 use crate::domain::Token;
-use crate::input::address::web_url;
+use crate::domain::input::address::web_url;
 use crate::network::tls::ClientTls;
 
 /// The address of the page of the server at `address`, a `host:port`.

@@ -9,9 +9,10 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use super::lines::{Line, read_line};
 use super::output::show;
 use crate::client::Password;
+use crate::domain::input::BOM;
 use crate::domain::secret::{needs_exact_form, password_fault};
 use crate::error::StartError;
-use crate::input::text::{BOM, Utf8, decode, read_bytes};
+use crate::system::text::{Utf8, decode, read_bytes};
 
 /// The environment variable for the password.
 pub(super) const VARIABLE: &str = "ROUNDTABLE_PASSWORD";

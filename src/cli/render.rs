@@ -16,8 +16,8 @@ use crate::domain::formatting::{
 };
 use crate::domain::mentions::exact;
 pub use crate::domain::plural::counted;
+use crate::domain::visible::{visible, visible_lines};
 use crate::domain::{ChatText, TextKind};
-use crate::visible::{visible, visible_lines};
 
 /// Whether the output has colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

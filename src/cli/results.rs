@@ -6,7 +6,7 @@ use crate::domain::Message;
 use crate::domain::content::SearchPage;
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partner;
-use crate::visible::visible;
+use crate::domain::visible::visible;
 
 /// The most characters that are shown before the first mark of a long text.
 const BEFORE: usize = 40;

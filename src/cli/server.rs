@@ -15,7 +15,6 @@ use crate::config::{ServerSettings, is_loopback, listed};
 use crate::domain::Address;
 use crate::domain::content::enrolment::Setting;
 use crate::error::StartError;
-use crate::logging::{self, NodeLabel};
 use crate::network::budget::Budget;
 use crate::network::connection_manager::split_address;
 use crate::network::listener::bind_listener;
@@ -33,9 +32,10 @@ use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::refusers::Refusers;
 use crate::storage::{DataFolder, LogOptions, Seal};
-use crate::threads::Threads;
+use crate::system::logging::{self, NodeLabel};
+use crate::system::threads::Threads;
+use crate::system::{limits, open_files};
 use crate::trace::TraceFile;
-use crate::{open_files, system_limits};
 
 /// Runs a server until ctrl-c, SIGTERM or SIGHUP. Returns why it could not start, or why it had to stop.
 pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
@@ -212,9 +212,7 @@ fn node_config(config: &ServerSettings, folder: &DataFolder, address: &Address) 
             rooms_per_user: tuning.rooms_per_user,
             request_share: tuning.request_share,
             bytes_per_day: tuning.bytes_per_day,
-            history_memory_max: tuning
-                .history_memory_max
-                .unwrap_or_else(|| system_limits::memory() / 2),
+            history_memory_max: tuning.history_memory_max.unwrap_or_else(|| limits::memory() / 2),
             accounts_max: tuning.accounts_max,
         },
         seed: fastrand::Rng::new().get_seed(),

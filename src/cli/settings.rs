@@ -12,19 +12,19 @@ use super::connect::{Servers, named_cluster};
 use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::render::columns;
+use crate::client::explain::settings::{moved_retentions, waiting};
 use crate::config::ServerSettings;
+use crate::config::options::choice;
 use crate::domain::NodeId;
 use crate::domain::content::settings::{
     NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
 };
+use crate::domain::input::keyword;
+use crate::domain::input::secret_file;
+use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
-use crate::explain::settings::{moved_retentions, waiting};
-use crate::input::keyword;
-use crate::input::options::choice;
-use crate::input::secret_file;
-use crate::input::text::read_text;
 use crate::server::replicated_log::settings::Rules;
-use crate::visible::{visible, visible_lines};
+use crate::system::text::read_text;
 
 mod change;
 

@@ -30,13 +30,13 @@ use crate::domain::content::{
     AccountContent, ClusterStatus, Liveness, NewLogin, NewToken, Role, ServerStatus,
 };
 use crate::domain::ids::Name;
+use crate::domain::input::address::web_url;
+use crate::domain::input::name;
+use crate::domain::visible::visible;
 use crate::domain::{Cause, ClusterId, Key, NodeId};
 use crate::error::StartError;
-use crate::input::address::web_url;
-use crate::input::name;
 use crate::network::tls::ClientTls;
 use crate::storage::verify;
-use crate::visible::visible;
 
 mod changes;
 mod copies;

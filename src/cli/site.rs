@@ -12,15 +12,15 @@ use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::status::sites_table;
 use crate::client::QueryError;
+use crate::domain::visible::visible;
 use crate::server::chat_state::sites::directory::Class;
-use crate::visible::visible;
 
+use crate::config::options::choice;
 use crate::domain::Address;
 use crate::domain::ids::Name;
+use crate::domain::input::address::{SERVER_PORT, TypedAddress};
+use crate::domain::input::name;
 use crate::error::StartError;
-use crate::input::address::{SERVER_PORT, TypedAddress};
-use crate::input::name;
-use crate::input::options::choice;
 use crate::server::plans::neighbour::order;
 use crate::server::replicated_log::sites::orders::Order;
 

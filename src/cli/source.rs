@@ -14,10 +14,12 @@ use crate::config::stores::Place;
 use crate::domain::Key;
 use crate::domain::content::settings::Values;
 use crate::error::StartError;
-use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS};
-use crate::objects::{Objects, name_of};
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
 use crate::storage::backup::NeededFiles;
+use crate::storage::objects::generations::{
+    Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS,
+};
+use crate::storage::objects::{Objects, name_of};
 use crate::storage::uploads::{FileId, Uploads};
 use crate::storage::{Stored, verify};
 

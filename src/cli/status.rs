@@ -15,10 +15,10 @@ use crate::domain::content::{
     ClusterStatus, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, Release,
     RoomStatus, Statistics,
 };
+use crate::domain::visible::visible;
 use crate::domain::{ErrorReply, NodeId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
-use crate::visible::visible;
 
 /// The most pages of rooms that are fetched. If there are more, the status says where they begin.
 const PAGES_MAX: usize = 1000;
@@ -153,7 +153,7 @@ pub(super) fn sites_table(sites: &SitesStatus) -> String {
     let SitesStatus { name, first, standing, .. } = sites;
     let text =
         format!("{name}: {}; the first site is {first}\n{}", standing.meaning(), columns(&rows));
-    crate::visible::visible_lines(&text)
+    crate::domain::visible::visible_lines(&text)
 }
 
 /// `clients 3 of 12000, connections 5 of 12512 (7 refused)`: the limits with any use or refusal.

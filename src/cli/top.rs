@@ -11,10 +11,10 @@ use super::explain::ask_everyone;
 use super::output::show;
 use super::render::columns;
 use super::{Outcome, interrupted};
+use crate::client::explain::{ServerAnswer, diagnose};
 use crate::domain::content::ClusterStatus;
+use crate::domain::visible::visible;
 use crate::error::StartError;
-use crate::explain::{ServerAnswer, diagnose};
-use crate::visible::visible;
 
 /// The time between two tables.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -28,10 +28,10 @@ use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
 use crate::domain::ids::Name;
+use crate::domain::input::name::new_user;
+use crate::domain::visible::{visible, visible_lines};
 use crate::domain::webhook::Listed;
 use crate::error::StartError;
-use crate::input::name::new_user;
-use crate::visible::{visible, visible_lines};
 
 /// How long an invitation is valid.
 pub(super) const INVITATION_MS: u64 = 7 * 24 * 60 * 60 * 1000;

@@ -20,8 +20,8 @@ use super::render::{Style, counted, day, event_line, is_mention, local, message_
 use super::typed_line::command_in;
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
+use crate::domain::visible::visible;
 use crate::domain::{ChatText, Message};
-use crate::visible::visible;
 use account::Account;
 use people::Directory;
 use quotations::Paused;

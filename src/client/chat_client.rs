@@ -42,7 +42,7 @@ use crate::error::StartError;
 use crate::network::framing;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, UDPHandler};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The most messages that may await their acknowledgement. [`ChatClient::send_message`] blocks at this limit.
 pub const OUTSTANDING_MAX: usize = 1024;

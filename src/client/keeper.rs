@@ -16,8 +16,8 @@ use crossbeam_channel::{Sender, after, select, tick};
 use log::debug;
 
 use super::shared::{Inner, State};
-use crate::backoff;
 use crate::error::StartError;
+use crate::network::backoff;
 use crate::network::host_names::pass_over;
 
 /// The first delay before a retry. Later delays double.

@@ -36,6 +36,8 @@ pub mod status_query;
 
 pub(crate) mod servers;
 
+pub(crate) mod explain;
+
 #[cfg(test)]
 pub(crate) mod test_server;
 

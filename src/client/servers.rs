@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::unbounded;
 
 use super::status_query::{QueryError, ask, fetch_status};
+use crate::client::explain::{ServerAnswer, still_to_ask};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest};
 use crate::domain::{Kind, Message};
-use crate::explain::{ServerAnswer, still_to_ask};
 use crate::network::host_names::pass_over;
 use crate::network::tls::ClientTls;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// How long all answers together may take. The limit for each server is shorter.
 const ANSWERS_LIMIT: Duration = Duration::from_secs(10);

@@ -22,7 +22,7 @@ use super::session::{Effects, Next, Session};
 use crate::domain::{Frame, Kind, Message};
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The limit of the send queue, in bytes: all outstanding messages, with every byte escaped.
 const SEND_QUEUE_BYTES_MAX: usize = 8 * OUTSTANDING_BYTES_MAX;

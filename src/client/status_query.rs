@@ -18,7 +18,7 @@ use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 #[doc(hidden)]
 pub use crate::compat::paths::client::*;

@@ -13,7 +13,7 @@ use crate::domain::content::{
 };
 use crate::domain::{Kind, Message};
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The state that all servers of a fake cluster share: the messages of every room, as if replication took no time.
 #[derive(Debug, Default)]

@@ -17,11 +17,11 @@ use crate::cli::restore::ExportOptions;
 use crate::cli::{self, Outcome};
 use crate::client::ChatClient;
 use crate::config;
+use crate::config::options::{Keyword, bytes, choice, millis, number};
 use crate::domain::content::Role;
 use crate::domain::ids::Name;
+use crate::domain::input::{name, yes_or_no};
 use crate::error::StartError;
-use crate::input::options::{Keyword, bytes, choice, millis, number};
-use crate::input::{name, yes_or_no};
 
 /// The options `T` with their defaults, whatever the environment has. `required` gives those without one.
 pub(super) fn defaults<T: Args>(required: &[&str]) -> T {

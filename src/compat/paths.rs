@@ -12,6 +12,29 @@ use crate::client::{ChatClient, Question};
 use crate::domain::content::{Member, Members};
 use crate::domain::{Message, NodeId};
 
+/// Re-exported by the crate itself.
+pub(crate) mod root {
+    pub use crate::system::{limits as system_limits, logging, open_files, threads};
+
+    /// Explains why a user cannot write, from the answers of several servers.
+    pub mod explain {
+        pub use crate::client::explain::{Answer, Finding, Weight, explain, not_asked};
+    }
+
+    /// Parses input as people type it.
+    pub mod input {
+        pub use crate::domain::input::duration;
+    }
+
+    /// Escapes text from outside, so that it is safe to print.
+    pub mod visible {
+        pub use crate::domain::visible::{visible, visible_json, visible_lines};
+    }
+
+    /// The wire protocol: see `docs/reference/protocol.md` and `docs/reference/messages.md`.
+    pub mod wire {}
+}
+
 pub(crate) mod client {
     use crate::client::{AskError, Operator};
     use crate::domain::content::{MemberContent, MemberList};

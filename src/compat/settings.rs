@@ -9,13 +9,13 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::options::defaults;
 use crate::config::addresses::{check_advertise, resolve_listen_irc};
+use crate::config::options::{Keyword, number};
 use crate::config::settings::{contact, guests, one_of};
 use crate::config::{CLUSTER, DISCOVERY_PORT, ServerSettings, Tuning};
+use crate::domain::input::quantity::size;
+use crate::domain::input::{name, yes_or_no};
 use crate::domain::{Address, ClusterId, ClusterName, Key, NodeId};
 use crate::error::StartError;
-use crate::input::options::{Keyword, number};
-use crate::input::quantity::size;
-use crate::input::{name, yes_or_no};
 use crate::server::Design;
 use crate::server::election::ElectionKind;
 use crate::server::settings::AckRule;

@@ -4,13 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::queries::released;
 use crate::cli::status::status_table;
+use crate::client::explain::{Finding, NamedFinding, ServerAnswer, diagnose, still_to_ask};
 use crate::client::{AskError, fetch_status, fetch_status_of_room};
 use crate::domain::content::{
     ClusterStatus, Lateness, Limits, LoginStatus, OrderStatus, RoomStatus, ServerStatus,
     StorageStatus, TimeState,
 };
 use crate::domain::{ClusterId, ClusterName, NodeId};
-use crate::explain::{Finding, NamedFinding, ServerAnswer, diagnose, still_to_ask};
 use crate::network::tls::ClientTls;
 use crate::server::{ServerNode, Step};
 #[cfg(feature = "web")]

@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 use super::usage;
 use crate::domain::Address;
+use crate::domain::input::address::{TypedAddress, each_of};
+use crate::domain::input::trim;
 use crate::error::StartError;
-use crate::input::address::{TypedAddress, each_of};
-use crate::input::trim;
 use crate::network::interfaces::outward_ip;
 
 /// Splits `host:port`; the host may be a name that only others can resolve.

@@ -12,8 +12,8 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::{ServerSettings, key_file};
-use crate::input::text::read_text;
-use crate::input::{keyword, yes_or_no};
+use crate::domain::input::{keyword, yes_or_no};
+use crate::system::text::read_text;
 
 /// The largest settings file, in bytes.
 pub(crate) const FILE_BYTES_MAX: u64 = 1024 * 1024;

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args as _};
 use super::ServerSettings;
 use crate::domain::content::enrolment::Setting;
 use crate::error::StartError;
-use crate::input::text::read_text;
+use crate::system::text::read_text;
 
 /// The flags that concern one machine, or one start.
 const OF_MACHINE: &str = "id listen listen-irc advertise peers discovery-port key-file tls-cert tls-key data \

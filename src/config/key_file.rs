@@ -10,10 +10,10 @@ use std::path::Path;
 use super::addresses::is_loopback;
 use super::{ServerSettings, usage};
 use crate::domain::Key;
+use crate::domain::input::trim;
 use crate::domain::key::SECRET_BYTES;
 use crate::error::StartError;
-use crate::input::text::read_text;
-use crate::input::trim;
+use crate::system::text::read_text;
 
 /// The variable that may hold the key itself, for containers.
 pub const KEY_VARIABLE: &str = "ROUNDTABLE_KEY";

@@ -9,7 +9,7 @@ use clap::{Arg, ArgMatches, Command};
 use super::ServerSettings;
 use crate::domain::NodeId;
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
-use crate::input::{keyword, name, yes_or_no};
+use crate::domain::input::{keyword, name, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::settings::Timing;

@@ -7,10 +7,10 @@ use std::time::Duration;
 use clap::Args;
 
 use super::usage;
+use crate::domain::input::trim;
 use crate::domain::outbound::{HttpProxy, Outbound};
 use crate::error::StartError;
-use crate::input::text::read_text;
-use crate::input::trim;
+use crate::system::text::read_text;
 
 const HEADING: &str = "Outgoing requests";
 
@@ -83,7 +83,7 @@ fn login_in(file: &Path) -> Result<(String, String), StartError> {
         StartError::Usage(format!("--http-proxy-credentials {}: {problem}", file.display()))
     };
     let text = read_text(file, 4096).map_err(|error| refuse(&error.to_string()))?;
-    crate::input::secret_file::login(&text).map_err(|problem| refuse(&problem))
+    crate::domain::input::secret_file::login(&text).map_err(|problem| refuse(&problem))
 }
 
 #[cfg(test)]

@@ -13,12 +13,12 @@ use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::settings::{
     NONE, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
 };
+use crate::domain::input::address::web_url;
+use crate::domain::input::{keyword, size, trim};
 use crate::domain::provider::ProviderSettings;
-use crate::input::address::web_url;
-use crate::input::{keyword, size, trim};
-use crate::objects::Stores;
 use crate::server::Design;
 use crate::server::settings::{Outside, Retain, parse_age};
+use crate::storage::objects::Stores;
 
 #[derive(Parser)]
 #[command(no_binary_name = true)]

@@ -21,12 +21,12 @@ use log::LevelFilter;
 
 use super::addresses::{check_advertise, resolve_listen_irc};
 use super::{CLUSTER, DISCOVERY_PORT, FRAME_BYTES_MAX};
+use crate::config::options::{Keyword, bytes, millis, number, percent};
 use crate::domain::ids::Name;
+pub(crate) use crate::domain::input::address::contact;
+use crate::domain::input::quantity::size;
+use crate::domain::input::{name, trim, yes_or_no};
 use crate::domain::{Address, ClusterId, ClusterName, Key, NodeId};
-pub(crate) use crate::input::address::contact;
-use crate::input::options::{Keyword, bytes, millis, number, percent};
-use crate::input::quantity::size;
-use crate::input::{name, trim, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::election::ElectionKind;
@@ -141,7 +141,7 @@ pub(crate) struct ServerSettings {
     #[arg(long, value_name = "ADDRESS", value_parser = contact)]
     pub(crate) push_contact: Option<String>,
     /// The chat's one address, for invitations, links to messages and webhooks [default: that of a server that runs]
-    #[arg(long, value_name = "URL", value_parser = crate::input::address::web_url)]
+    #[arg(long, value_name = "URL", value_parser = crate::domain::input::address::web_url)]
     pub(crate) chat_url: Option<String>,
     #[command(flatten)]
     pub(crate) stores: super::stores::StoreSettings,

@@ -7,12 +7,12 @@ use super::settings::one_of;
 use super::{listed, usage};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::login::Passwords;
+use crate::domain::input::trim;
 use crate::domain::provider::{ProviderSettings, is_safe_url, rejoin_groups};
 use crate::error::StartError;
-use crate::input::text::read_text;
-use crate::input::trim;
 use crate::server::Design;
 use crate::server::settings::parse_age;
+use crate::system::text::read_text;
 
 const SECRET_BYTES_MAX: u64 = 4096;
 
@@ -144,7 +144,7 @@ impl SignOnSettings {
         };
         let text = self.oidc_secret_file.as_ref().map(read).transpose()?;
         let text = self.secret_of_chat.clone().map(|it| it.0).or(text).unwrap_or_default();
-        let secret = crate::input::secret_file::secret(&text)
+        let secret = crate::domain::input::secret_file::secret(&text)
             .or_else(|problem| usage(format!("--oidc-secret-file: {problem}")))?;
         given(Some(secret)).ok_or_else(|| {
             StartError::Usage("give the client's secret in --oidc-secret-file".into())

@@ -8,13 +8,13 @@ use clap::Args;
 
 use super::outbound::OutboundSettings;
 use super::usage;
+use crate::config::options::number;
+use crate::domain::input::address::web_url;
+use crate::domain::input::quantity::size;
+use crate::domain::input::{keyword, trim};
 use crate::error::StartError;
-use crate::input::address::web_url;
-use crate::input::options::number;
-use crate::input::quantity::size;
-use crate::input::{keyword, trim};
-use crate::objects::{BackupPlan, Objects, Stores};
 use crate::server::settings::parse_age;
+use crate::storage::objects::{BackupPlan, Objects, Stores};
 
 const HEADING: &str = "Object store and backups";
 
@@ -147,16 +147,18 @@ impl BucketSettings {
     pub(crate) fn open(&self, place: &Place) -> Result<Arc<dyn Objects>, StartError> {
         match place {
             #[cfg(feature = "replicated-log")]
-            Place::Folder(path) => Ok(Arc::new(crate::objects::folder::Folder(path.clone()))),
+            Place::Folder(path) => {
+                Ok(Arc::new(crate::storage::objects::folder::Folder(path.clone())))
+            }
             #[cfg(feature = "s3")]
             Place::Bucket { name, prefix } => {
-                use crate::objects::bucket::Keys;
+                use crate::storage::objects::bucket::Keys;
                 let of_chat = self.credentials_of_chat.as_ref().map(|it| Keys::Text(&it.0));
                 let keys = of_chat.or(self.s3_credentials.as_deref().map(Keys::File));
                 let (Some(endpoint), Some(credentials)) = (&self.s3_endpoint, keys) else {
                     return usage(format!("s3://{name} needs --s3-endpoint and --s3-credentials"));
                 };
-                let store = crate::objects::bucket::Store {
+                let store = crate::storage::objects::bucket::Store {
                     endpoint,
                     region: self.s3_region.as_deref().map_or("us-east-1", trim),
                     has_virtual_hosts: self
@@ -166,7 +168,7 @@ impl BucketSettings {
                     credentials,
                     outbound: self.outbound.read()?,
                 };
-                let bucket = crate::objects::bucket::Bucket::new(&store, name, prefix);
+                let bucket = crate::storage::objects::bucket::Bucket::new(&store, name, prefix);
                 Ok(Arc::new(bucket.map_err(StartError::Usage)?))
             }
             #[cfg(not(feature = "s3"))]

@@ -1,6 +1,6 @@
 //! The contents of messages: one type per kind of `content`, so that nothing is parsed by hand.
 //!
-//! [`crate::wire`] has an example of each: first of those that clients use, then of those between servers.
+//! [`crate::domain::wire`] has an example of each: first of those that clients use, then of those between servers.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -61,6 +61,10 @@ pub(crate) mod hash;
 mod json_object;
 pub mod stamped_chat;
 
+pub(crate) mod input;
+pub(crate) mod visible;
+pub(crate) mod wire;
+
 pub use chain_head::ChainHead;
 pub use chat::Chat;
 pub use chat_text::{ChatText, TextKind};

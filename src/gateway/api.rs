@@ -33,8 +33,8 @@ use super::web::{Access, REQUEST_TIMEOUT};
 use crate::domain::content::mail::STOP_PATH;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Token, TokenId, webhook};
+use crate::gateway::slack_text::{Imported, SlackId};
 use crate::network::{Batch, TCPConnection};
-use crate::slack_text::{Imported, SlackId};
 
 mod bot;
 mod call;

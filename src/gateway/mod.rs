@@ -7,5 +7,11 @@ pub(crate) mod api;
 pub(crate) mod first;
 #[cfg(feature = "irc")]
 pub mod irc;
+#[cfg(any(feature = "import", feature = "web"))]
+#[cfg_attr(
+    not(feature = "import"),
+    allow(dead_code, unused_imports, reason = "what only the import uses")
+)]
+pub(crate) mod slack_text;
 #[cfg(feature = "web")]
 pub mod web;

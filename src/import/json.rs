@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, Read};
 use serde_json::Value;
 
 use super::records::ImportError;
-use crate::input::json::{parse, repaired};
-use crate::input::text::Utf8;
+use crate::domain::input::json::{parse, repaired};
+use crate::system::text::Utf8;
 
 /// The most bytes of an element of an array: a message, a person, or a channel with its members.
 const ELEMENT_BYTES_MAX: usize = 8 << 20;

@@ -17,7 +17,7 @@ use crate::domain::ids::Name;
 use crate::domain::{ClusterName, Index, Kind, Message};
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, transfer};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// A request is sent once its items have this many bytes. With the largest item it stays below the limit of a frame.
 const BATCH_BYTES: usize = 256 * 1024;

@@ -19,8 +19,8 @@ use super::json::{self, Fault, VALUES_MAX, list, text};
 use super::records::{
     Attachment, Export, ImportError, Opened, Person, PersonKind, Post, Reaction, Sink,
 };
-use crate::input::json::{check, count, parse};
-use crate::slack_text;
+use crate::domain::input::json::{check, count, parse};
+use crate::gateway::slack_text;
 
 /// How the name of the file of lines ends, the most likely first.
 const ENDINGS: [&str; 3] = ["import.jsonl", ".jsonl", ".json"];

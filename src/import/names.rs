@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::domain::ids::Name;
-pub(super) use crate::input::name::readable;
+pub(super) use crate::domain::input::name::readable;
 
 /// The names of users, or those of rooms.
 #[derive(Debug, Default)]

@@ -21,8 +21,8 @@ use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::mentions::{CHANNEL, HERE};
+use crate::domain::visible::visible;
 use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7};
-use crate::visible::visible;
 
 /// The end of the year 9999, in milliseconds since 1970.
 pub(super) const TIME_MAX_MS: u64 = 253_402_300_799_999;

@@ -15,7 +15,7 @@ use crate::domain::content::archive::{
     MANIFEST, MESSAGES, Manifest, PEOPLE, ROOMS, TIMERS,
 };
 use crate::domain::content::import::Readers;
-use crate::input::json::{check, count};
+use crate::domain::input::json::{check, count};
 
 struct Roundtable(Archive);
 

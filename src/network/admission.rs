@@ -30,8 +30,8 @@ use super::transport::ConnId;
 use super::turns::{Source, Turns};
 use crate::domain::content::Limit;
 use crate::error::RequestError;
-use crate::fairness::remote_source;
-use crate::{logging, threads};
+use crate::network::fairness::remote_source;
+use crate::system::{logging, threads};
 
 /// One in 64 unidentified connections is closed at a time. Each takes a moment to end, and new ones wait for that.
 const MAKE_WAY: usize = 64;

@@ -34,7 +34,7 @@ use super::tls::PublicCertificate;
 use super::transport::{ConnId, Network, Transport};
 use crate::domain::content::Limit;
 use crate::domain::{Frame, Message, NodeId};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// How long dialling one address may take.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -42,7 +42,7 @@ use log::warn;
 use parking_lot::Mutex;
 
 use super::tcp_connection::TCPConnection;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The rounds that a thread flushes before it hands over: its own client waits too. With one round, the helper is woken
 /// too often in a busy room.

@@ -9,7 +9,7 @@ use log::{debug, warn};
 use socket2::SockRef;
 
 use crate::error::StartError;
-use crate::open_files;
+use crate::system::open_files;
 
 /// How many connections may wait to be accepted; ten thousand clients may come back at once.
 const BACKLOG: i32 = 4096;
@@ -96,7 +96,7 @@ mod tests {
     use std::io::Read;
 
     use super::*;
-    use crate::threads::Threads;
+    use crate::system::threads::Threads;
 
     const LONG: Duration = Duration::from_secs(30);
 

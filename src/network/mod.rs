@@ -45,6 +45,9 @@ mod deferred;
 
 pub mod budget;
 
+pub(crate) mod backoff;
+pub(crate) mod fairness;
+
 pub mod connection_manager;
 
 mod admission;

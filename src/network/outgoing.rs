@@ -39,7 +39,7 @@ use super::translator::{Translated, Translator};
 #[cfg(feature = "web")]
 use super::web_socket;
 use crate::error::RequestError;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 mod writer;
 

@@ -13,7 +13,7 @@ use super::tcp_connection::{Opening, TCPConnection};
 use crate::domain::Message;
 use crate::domain::message::without_secrets;
 use crate::error::RequestError;
-use crate::system_limits::THREADS_REMEDY;
+use crate::system::limits::THREADS_REMEDY;
 
 /// What a reader thread passes to its callback.
 #[derive(Debug)]

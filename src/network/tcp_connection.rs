@@ -27,7 +27,7 @@ use super::turns::Turn;
 use crate::domain::Message;
 use crate::domain::message::without_secrets;
 use crate::error::RequestError;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 mod opening;
 #[cfg(any(feature = "irc", feature = "web"))]

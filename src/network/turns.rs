@@ -22,7 +22,7 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 
 use super::transport::ConnId;
-use crate::fairness::FairQueue;
+use crate::network::fairness::FairQueue;
 
 /// How many readers have a turn at once. One can compute a handshake while the other waits for the node.
 const TURNS: usize = 2;
@@ -31,7 +31,7 @@ const LOGIN_TURNS: usize = 12;
 /// This many readers wait only if the processor cannot keep up with the logins.
 const CROWD: usize = 16;
 
-/// The [source](crate::fairness::remote_source) of a connection. `None` for this machine.
+/// The [source](crate::network::fairness::remote_source) of a connection. `None` for this machine.
 pub(super) type Source = Option<IpAddr>;
 
 /// The readers of one source that wait, and whether each has begun a login. Those come first, by the age of their connection.

@@ -58,6 +58,8 @@ pub mod key_change;
 pub mod backup;
 pub mod stored;
 
+pub(crate) mod objects;
+
 #[cfg(test)]
 mod tests;
 

@@ -9,10 +9,10 @@ use clap::parser::ValueSource;
 use super::{ConnectArgs, Format};
 use crate::cli::warn;
 use crate::config;
+use crate::config::options::{bytes, choice, millis, number};
 use crate::domain::content::mail::Email;
 use crate::domain::ids::{Name, NameFault};
-use crate::input::options::{bytes, choice, millis, number};
-use crate::input::{name, yes_or_no};
+use crate::domain::input::{name, yes_or_no};
 
 /// The room that a client joins unless it is given another.
 pub(crate) const LOBBY: &str = "lobby";

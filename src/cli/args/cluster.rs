@@ -3,10 +3,10 @@
 use clap::{Args, ValueEnum};
 
 use super::{ConnectArgs, Format};
+use crate::config::options::{choice, millis};
+use crate::domain::input::address::{SERVER_PORT, TypedAddress};
+use crate::domain::input::name;
 use crate::domain::{Address, NodeId};
-use crate::input::address::{SERVER_PORT, TypedAddress};
-use crate::input::name;
-use crate::input::options::{choice, millis};
 
 /// The options of `roundtable status`.
 #[derive(Args, Clone, Debug)]

@@ -6,12 +6,12 @@ use std::str::FromStr;
 use clap::Args;
 
 use crate::config::key_file::given_key;
+use crate::config::options::{Keyword, number};
 use crate::config::{self, is_loopback, listed_addresses};
+use crate::domain::input::address::{SERVER_PORT, TypedAddress, each_of};
+use crate::domain::input::name;
 use crate::domain::{ClusterName, Key};
 use crate::error::StartError;
-use crate::input::address::{SERVER_PORT, TypedAddress, each_of};
-use crate::input::name;
-use crate::input::options::{Keyword, number};
 use crate::network::tls::{ClientTls, Trust};
 
 /// The cluster, and how to connect to its servers.

@@ -3,10 +3,10 @@
 use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
 
+use crate::client::explain::NamedFinding;
+use crate::client::explain::address::{self, Met};
 use crate::client::fetch_status;
 use crate::domain::content::ClusterStatus;
-use crate::explain::NamedFinding;
-use crate::explain::address::{self, Met};
 use crate::network::health_check::connect;
 use crate::network::tls::ClientTls;
 

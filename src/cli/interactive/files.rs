@@ -11,8 +11,8 @@ use crate::cli::render::plain;
 use crate::cli::window::Window;
 use crate::client::status_query::{QueryError, connected};
 use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
+use crate::domain::input::quantity::size_text;
 use crate::domain::{ChatText, Kind, Message};
-use crate::input::quantity::size_text;
 use crate::network::{TCPConnection, transfer};
 
 /// How long a command waits for the path of its file.

@@ -13,8 +13,8 @@ use crate::cli::window::refusal;
 use crate::domain::content::home::{HomeAnswer, HomeRequest, TeamChange};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::timer::{TimerList, TimerRequest};
+use crate::domain::input::{moment, name};
 use crate::domain::{ChatText, Kind, Message};
-use crate::input::{moment, name};
 
 /// Long enough for a failover.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);

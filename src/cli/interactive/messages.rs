@@ -6,8 +6,8 @@ use crate::cli::typed_line::{as_typed, text_only};
 use crate::cli::window::Numbered;
 use crate::domain::content::{Edit, React, ThreadRequest};
 use crate::domain::emoji::as_reaction;
+use crate::domain::visible::visible_lines;
 use crate::domain::{ChatText, Kind, Message};
-use crate::visible::visible_lines;
 
 impl TerminalClient {
     /// The message that `argument` begins with, or the last one, and the rest of `argument`.

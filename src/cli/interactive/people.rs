@@ -7,8 +7,8 @@ use crate::cli::command::user_and_rest;
 use crate::cli::window::Window;
 use crate::domain::content::{Create, Invite, Naming};
 use crate::domain::ids::Name;
+use crate::domain::input::name::{self, new_user};
 use crate::domain::{Kind, Message};
-use crate::input::name::{self, new_user};
 
 /// How long `/group` and `/private` wait for their room, to open it.
 const CREATE_LIMIT: Duration = Duration::from_secs(15);

@@ -9,8 +9,8 @@ use crate::domain::content::Invite;
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
+use crate::domain::input::name;
 use crate::domain::{Kind, Message};
-use crate::input::name;
 
 /// How long the prompt waits for an answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);

@@ -10,8 +10,8 @@ use std::{fs, io};
 use crate::cli::source::Source;
 use crate::cli::warn;
 use crate::error::StartError;
-use crate::objects::{FILES, Objects, name_of, owner};
 use crate::storage::backup::NeededFiles;
+use crate::storage::objects::{FILES, Objects, name_of, owner};
 use crate::storage::uploads::{FileId, Uploads, id_of};
 
 /// Copies the `needed` files to the data folder `to`. One that the source never had is only a warning.

@@ -8,6 +8,7 @@ use crate::cli::explain::try_former_address;
 use crate::cli::output::say;
 use crate::cli::settings::{Chat, Wanted, say_what_waits};
 use crate::cli::warn;
+use crate::client::explain::address;
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
@@ -17,7 +18,6 @@ use crate::domain::content::settings::{
 };
 use crate::domain::content::sites::Standing;
 use crate::error::StartError;
-use crate::explain::address;
 
 fn chat_of(own: &Servers) -> Result<Chat, StartError> {
     Chat::find(Servers { addresses: own.addresses.clone(), tls: own.tls.clone() }, None)

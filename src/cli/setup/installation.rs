@@ -31,10 +31,10 @@ use crate::domain::content::ClusterStatus;
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::{Key, NodeId};
 use crate::error::StartError;
-use crate::input::text::read_text;
 use crate::network::bind_listener;
 use crate::network::tls::PublicCertificate;
 use crate::storage::files::if_present;
+use crate::system::text::read_text;
 
 pub(super) const PACKAGE_FOLDER: &str = "/etc/roundtable";
 const PACKAGE_DATA: &str = "/var/lib/roundtable";
@@ -246,7 +246,8 @@ impl Installation {
 
     pub(super) fn id(&self) -> Result<NodeId, StartError> {
         let id = self.get("id").unwrap_or_else(|| machine_name().split('.').take(1).collect());
-        crate::input::name::server(&id).map_err(|fault| StartError::Usage(format!("--id: {fault}")))
+        crate::domain::input::name::server(&id)
+            .map_err(|fault| StartError::Usage(format!("--id: {fault}")))
     }
 
     /// Where this machine reaches its server.

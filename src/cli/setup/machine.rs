@@ -13,9 +13,9 @@ use crate::cli::warn;
 use crate::config::is_loopback;
 use crate::domain::NodeId;
 use crate::domain::content::certificate::name_at;
+use crate::domain::input::address::{SERVER_PORT, TypedAddress};
+use crate::domain::input::name;
 use crate::error::StartError;
-use crate::input::address::{SERVER_PORT, TypedAddress};
-use crate::input::name;
 
 pub(super) const HTTPS_PORT: u16 = 443;
 

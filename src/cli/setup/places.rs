@@ -9,16 +9,16 @@ use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
 use crate::cli::{text_of, warn};
+use crate::client::explain::owners;
 use crate::client::fetch_status;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::operation::{Progress, Skip, Task};
 use crate::domain::content::settings::{NONE, PLACES, WORDS_FOR_NONE};
+use crate::domain::input::keyword;
+use crate::domain::visible::visible_lines;
 use crate::error::StartError;
-use crate::explain::owners;
-use crate::input::keyword;
-use crate::objects::{Objects, has_files, owner, try_writing};
-use crate::visible::visible_lines;
+use crate::storage::objects::{Objects, has_files, owner, try_writing};
 
 /// The package's service does not see these folders, or loses their contents when it stops.
 const NOT_FOR_SERVICE: [&str; 6] = ["/home", "/root", "/run", "/dev", "/tmp", "/var/tmp"];

@@ -5,10 +5,10 @@ use crate::cli::connect::Servers;
 use crate::cli::explain::ask_everyone;
 use crate::cli::restore::addresses_in;
 use crate::cli::warn;
+use crate::client::explain::address;
 use crate::client::fetch_status;
 use crate::domain::Key;
 use crate::error::StartError;
-use crate::explain::address;
 use crate::storage::{Stored, verify};
 
 /// Stops the server, and gives `install` the address in `machine`. If the other servers do not reach that address, the server returns to

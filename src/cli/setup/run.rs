@@ -26,14 +26,14 @@ use crate::cli::explain::ask_everyone;
 use crate::cli::join_token::JoinToken;
 use crate::cli::output::say;
 use crate::cli::{Outcome, complain, compose, interrupted, warn};
+use crate::client::explain::recovered::superseded;
 use crate::client::fetch_status;
 use crate::config::given::Given;
+use crate::domain::input::address::TypedAddress;
+use crate::domain::input::yes_or_no;
 use crate::error::StartError;
-use crate::explain::recovered::superseded;
-use crate::input::address::TypedAddress;
-use crate::input::yes_or_no;
 use crate::storage::files::if_present;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The settings of a server that `init` and `join` decide.
 const FIXED: [&str; 6] = ["key", "data", "design", "bootstrap-expect", "recover", "config"];

@@ -13,8 +13,8 @@ use crate::domain::Key;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{CertificateRequest, Plan, name_at};
 use crate::domain::content::settings::Values;
+use crate::domain::input::address::TypedAddress;
 use crate::error::StartError;
-use crate::input::address::TypedAddress;
 use crate::server::chat_state::ReplicatedStorage;
 
 /// `args` with what a `domain` implies: the machine's address, and the chat's.

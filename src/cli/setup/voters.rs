@@ -6,11 +6,11 @@ use super::{LOOK, PATIENCE, not_yet, patiently};
 use crate::cli::complain;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
+use crate::client::explain::risks::TWO_VOTERS;
 use crate::client::{Operator, QueryError};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
-use crate::explain::risks::TWO_VOTERS;
 
 fn ask(servers: &Servers, request: &MemberContent) -> Result<MemberList, QueryError> {
     servers.ask(|address, tls| Operator::default().members(address, request, tls))

@@ -20,13 +20,13 @@ use crate::domain::content::plan::Intent;
 use crate::domain::content::settings::Text;
 use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
+use crate::domain::input::name;
+use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
-use crate::input::name;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::plans::neighbour::{order, survey};
 use crate::server::plans::sites::words;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
-use crate::visible::{visible, visible_lines};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How often `--lost` looks before it believes that a site is alive. A link counts as down after about ten seconds.

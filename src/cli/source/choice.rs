@@ -6,8 +6,8 @@ use crate::cli::warn;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
 use crate::error::StartError;
-use crate::objects::generations::chats::Chats;
-use crate::objects::generations::{Backups, Generation};
+use crate::storage::objects::generations::chats::Chats;
+use crate::storage::objects::generations::{Backups, Generation};
 
 pub(in crate::cli) fn local_time(generation: &Generation) -> String {
     local(generation.ms()).strftime("%Y-%m-%d %H:%M:%S").to_string()

@@ -4,8 +4,8 @@ use deunicode::deunicode;
 
 use crate::domain::content::Profile;
 use crate::domain::ids::Name;
-use crate::input::name::new_user;
-use crate::input::trim;
+use crate::domain::input::name::new_user;
+use crate::domain::input::trim;
 
 /// The user name for `text`: itself if it is valid, or else a readable form of it.
 pub(in crate::cli) fn user_name(text: &str) -> Result<Name, String> {

@@ -7,9 +7,9 @@ use crate::cli::render::columns;
 use crate::client::Operator;
 use crate::domain::Token;
 use crate::domain::ids::Name;
+use crate::domain::visible::visible_lines;
 use crate::domain::webhook::{NewWebhook, PREFIX, Webhook, WebhookStatus};
 use crate::error::StartError;
-use crate::visible::visible_lines;
 
 /// Adds a webhook of the account `name`, and prints its address below `page`, or else at the server that was asked.
 pub(super) fn add(

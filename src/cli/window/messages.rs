@@ -5,8 +5,8 @@ use super::{UNREAD_MAX, Window};
 use crate::cli::render::{formatted, plain, told};
 use crate::client::Delivery;
 use crate::domain::content::{Cause, HistoryPage, InboxRequest, SharedFile, ThreadRequest, Update};
+use crate::domain::input::quantity::size_text;
 use crate::domain::{ChatText, Index, Kind, Message};
-use crate::input::quantity::size_text;
 
 impl Window {
     /// Stores the details of a message. Returns the line about their change, if it is shown now.

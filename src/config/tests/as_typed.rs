@@ -1,7 +1,7 @@
 //! Settings as people type and save them give the same values as clean ones.
 
 use super::*;
-use crate::input::text::tests::as_saved;
+use crate::system::text::tests::as_saved;
 
 /// The settings of a server of the design `raft` with `flag` and `value`.
 fn with(flag: &str, value: &str) -> ServerSettings {

@@ -1,6 +1,6 @@
 //! Contents about accounts, their tokens, and the access lists of rooms.
 //!
-//! For examples see [`crate::wire`].
+//! For examples see [`crate::domain::wire`].
 
 use serde::{Deserialize, Serialize};
 

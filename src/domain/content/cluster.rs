@@ -1,6 +1,6 @@
 //! Contents of messages between servers about cluster membership (designs `sequencer` and `raft`).
 //!
-//! For examples see [`crate::wire`]. Messages about the log are in [`raft_content`](crate::domain::raft_content).
+//! For examples see [`crate::domain::wire`]. Messages about the log are in [`raft_content`](crate::domain::raft_content).
 
 use std::collections::BTreeMap;
 

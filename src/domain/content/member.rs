@@ -1,6 +1,6 @@
 //! Messages between an operator and the servers about cluster membership.
 //!
-//! For examples see [`crate::wire`].
+//! For examples see [`crate::domain::wire`].
 
 use serde::{Deserialize, Serialize};
 

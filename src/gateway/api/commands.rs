@@ -8,10 +8,10 @@ use super::messages::content;
 use super::{Answer, ApiError};
 use crate::domain::content::bots::{CommandStep, Invocation};
 use crate::domain::content::controls::{Panel, with_panel};
+use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::domain::{Kind, Message};
 use crate::gateway::web::response::Response;
-use crate::input::json::{BODY_VALUES_MAX, parse};
-use crate::input::text::decode;
+use crate::system::text::decode;
 
 /// An empty text only acknowledges the command.
 #[derive(Debug, Default, Deserialize)]

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::ApiError;
 use crate::domain::content::controls::{Control, Panel};
-use crate::slack_text::{Imported, label_element, of_webhook};
+use crate::gateway::slack_text::{Imported, label_element, of_webhook};
 
 /// The labels of `controls` as one line of Markdown, which mentions nobody.
 fn labels_of<'a>(controls: impl Iterator<Item = &'a Control>) -> String {

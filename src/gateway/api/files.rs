@@ -8,10 +8,10 @@ use super::call::{Call, must_be_single, number_of, unread};
 use super::messages::{content, created};
 use super::{Answer, ApiError};
 use crate::domain::content::{FileNumber, FilePath, Upload};
+use crate::domain::input::quantity::size_text;
 use crate::domain::{Kind, Message};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::transfer::Refused;
-use crate::input::quantity::size_text;
 
 /// The error for a transfer that the server has refused.
 pub(super) fn refused((status, reason): Refused) -> ApiError {

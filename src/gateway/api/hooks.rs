@@ -19,13 +19,13 @@ use super::mentions;
 use super::{Answer, ApiError};
 use crate::domain::Token;
 use crate::domain::content::reach::Missed;
+use crate::domain::input::json::{self, BODY_VALUES_MAX};
 use crate::domain::mentions::exact::without_marks;
 use crate::domain::webhook::PREFIX;
+use crate::gateway::slack_text;
+use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::response::Response;
-use crate::input::json::{self, BODY_VALUES_MAX};
-use crate::input::text::decode;
-use crate::slack_text;
-use crate::slack_text::{Imported, SlackId};
+use crate::system::text::decode;
 
 /// Answers a request whose path begins with [`PREFIX`].
 pub(super) fn serve(call: &mut Call) -> Answer {
@@ -143,7 +143,7 @@ mod tests {
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
         Ok(super::text_of(body, &Imported::new(), false)?.0)
     }
-    use crate::input::text::tests::as_saved;
+    use crate::system::text::tests::as_saved;
 
     #[test]
     fn half_an_emoji_is_replaced() {

@@ -9,12 +9,12 @@ use super::{controls, mentions};
 use crate::domain::content::controls::{Panel, Revision, with_panel};
 use crate::domain::content::{Deletion, React};
 use crate::domain::emoji::as_reaction;
+use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
-use crate::input::json::{BODY_VALUES_MAX, parse};
-use crate::input::text::decode;
+use crate::system::text::decode;
 
 /// The body of a new message, or of an edit.
 #[derive(Debug)]
@@ -256,7 +256,7 @@ pub(super) fn react(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::input::text::tests::as_saved;
+    use crate::system::text::tests::as_saved;
 
     #[test]
     fn a_body_is_read_as_editors_save_it() {

@@ -10,9 +10,9 @@ use crate::domain::content::membership::{Listing, RoomChange};
 use crate::domain::content::{
     ClusterStatus, Follow, HistoryRequest, ListedRoom, People, RoomList, RoomStatus, StatusRequest,
 };
+use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::domain::{Kind, Message};
-use crate::input::json::{BODY_VALUES_MAX, parse};
-use crate::input::text::decode;
+use crate::system::text::decode;
 
 /// What a request can set.
 const FIELDS: [&str; 5] = ["title", "description", "private", "archived", "default"];

@@ -11,7 +11,7 @@ pub(super) static TABLE: LazyLock<String> = LazyLock::new(|| {
 
 /// The emoji, its shortcodes and its name, between tabs. Most names only repeat the first shortcode, and are left out.
 fn line(emoji: &'static Emoji) -> String {
-    let names = crate::slack_text::names_of(emoji);
+    let names = crate::gateway::slack_text::names_of(emoji);
     let codes = names.join(" ");
     if names.first().is_some_and(|code| code.replace('_', " ") == emoji.name()) {
         format!("{emoji}\t{codes}\n")

@@ -11,7 +11,7 @@ use std::net::IpAddr;
 
 pub use crate::compat::status::Hosts;
 use crate::domain::content::ServerStatus;
-use crate::visible::visible;
+use crate::domain::visible::visible;
 
 /// The names of a server and of its cluster.
 #[derive(Clone, Copy, Debug)]

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::domain::markup::{AtomKind, Role, Sides, atoms, marks, masked};
+use crate::gateway::slack_text::{Names, emoji_at};
 use crate::import::records::Sink;
-use crate::slack_text::{Names, emoji_at};
 
 /// What Mattermost writes otherwise: anywhere, and at the beginning of a line.
 const INLINE: [(&str, &str); 6] = [

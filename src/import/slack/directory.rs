@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::gateway::slack_text::{self, Names};
 use crate::import::json::{first, list, text};
 use crate::import::records::{ADMINS, FACTORS, Person, PersonKind, Room, RoomKind, Sink};
-use crate::slack_text::{self, Names};
 
 /// Slack's own bot, which no export lists.
 pub(super) const SLACKBOT: &str = "USLACKBOT";

@@ -4,9 +4,9 @@ use serde_json::Value;
 
 use super::Context;
 use super::directory::{Known, Labels, SLACKBOT};
+use crate::gateway::slack_text;
 use crate::import::json::{first, list, text};
 use crate::import::records::{Attachment, Person, PersonKind, Post, Reaction, Sink};
-use crate::slack_text;
 
 /// Why `message` is not imported, if its subtype says so.
 fn unwanted(message: &Value) -> Option<&'static str> {

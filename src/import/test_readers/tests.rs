@@ -7,7 +7,7 @@ use zip::{CompressionMethod, ZipWriter};
 
 use super::*;
 use crate::import::records::{PersonKind, RoomKind};
-use crate::input::text::tests::as_saved;
+use crate::system::text::tests::as_saved;
 
 type Files = Vec<(String, Vec<u8>)>;
 

@@ -10,7 +10,7 @@ use crate::domain::content::ErrorContent;
 use crate::domain::{Kind, Message};
 use crate::network::budget::{Budget, STRANGER_WRITERS_MAX};
 use crate::network::{ConnectionSettings, Network, bind_listener};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, never};
 
 use super::Failure;
-use crate::backoff::Backoff;
+use crate::network::backoff::Backoff;
 
 const ATTEMPTS_MAX: u32 = 8;
 

@@ -14,7 +14,7 @@ use crate::domain::{Kind, Message};
 use crate::network::{
     ConnectionManager, ConnectionSettings, Received, TCPConnection, TlsSettings, bind_listener,
 };
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
 /// The longest record, in bytes.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::domain::Kind;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
 

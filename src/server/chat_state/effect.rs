@@ -10,8 +10,8 @@ use super::people::cards::PHOTO_BYTES_MAX;
 use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
+use crate::domain::input::quantity::size_text;
 use crate::domain::{Cause, Index, Message, RefusedRequest, RequestError};
-use crate::input::quantity::size_text;
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

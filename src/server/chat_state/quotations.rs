@@ -7,8 +7,8 @@ use crate::domain::content::quotation::{
 };
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
+use crate::domain::visible::visible;
 use crate::domain::{Index, Kind, Message};
-use crate::visible::visible;
 
 /// The most messages of an answer, each quoted by the one before.
 pub(crate) const DEPTH_MAX: usize = 3;

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::domain::{Kind, Message, NodeId, RefusedRequest, RequestError, VectorClock};
-use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
+use crate::network::fairness::Bucket;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::sessions::NAME_WAIT_MAX;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::backoff::Backoff;
 use crate::domain::{Address, NodeId};
+use crate::network::backoff::Backoff;
 
 /// The pause after the first failed dial; it doubles up to [`DIAL_PAUSE_MAX`].
 const DIAL_PAUSE: Duration = Duration::from_millis(20);

@@ -11,8 +11,8 @@ use crate::domain::content::enrolment::Shared;
 use crate::domain::content::login::Passwords;
 use crate::domain::outbound::Outbound;
 use crate::domain::provider::ProviderSettings;
-use crate::objects::Stores;
 use crate::server::settings::Outside;
+use crate::storage::objects::Stores;
 
 mod guests;
 

@@ -10,7 +10,7 @@ use crate::domain::ClusterId;
 use crate::domain::content::operation::{
     BackupStatus, BucketStatus, DiskStatus, Operation, Order, Ownership, Progress, Skip, Task,
 };
-use crate::objects::Stores;
+use crate::storage::objects::Stores;
 
 /// The most orders that a server remembers.
 const ORDERS_MAX: usize = 32;

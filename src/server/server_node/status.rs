@@ -6,11 +6,11 @@
 
 use std::time::Instant;
 
+use crate::client::explain::own_findings;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::login::RefusedSignOn;
 use crate::domain::content::operation::Operation;
 use crate::domain::content::{ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus};
-use crate::explain::own_findings;
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::domain::ids::Name;
-use crate::input::{self, Quantity, has_unit_m, keyword};
+use crate::domain::input::{self, Quantity, has_unit_m, keyword};
 
 /// How much of its log a server of the designs `sequencer` and `raft` keeps besides what it needs. Only whole files are
 /// deleted, and only when that is worth it. So up to an eighth more may be kept, plus `--segment-bytes`.

@@ -1,4 +1,4 @@
-//! Fuzz targets that need a whole server. See [`crate::fuzzing`].
+//! Fuzz targets that need a whole server. See [`crate::testing::fuzzing`].
 
 use std::path::Path;
 use std::time::Duration;
@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use crate::domain::content::Deletion;
 use crate::domain::{Incarnation, Key, Kind, Message, NodeId};
-use crate::fuzzing::memory;
 use crate::network::transport::Outbox;
 use crate::server::election::ElectionKind;
 use crate::server::replicated_log::LogEngine;
@@ -18,6 +17,7 @@ use crate::server::test_cluster::{End, Forgery, TestCluster, config};
 use crate::server::{ServerNode, Step};
 use crate::storage::snapshot::{self, Contents};
 use crate::storage::{DataFolder, FileLog, LogOptions, Storage, record};
+use crate::testing::fuzzing::memory;
 use crate::testing::{processor_time, start};
 
 mod history;
@@ -32,7 +32,7 @@ const WALL_MS: u64 = 1_800_000_000_000;
 /// The most events of one input that are used.
 const EVENTS_MAX: usize = 100;
 
-/// The server `id`, with the same names as in the examples of the protocol ([`crate::wire`]).
+/// The server `id`, with the same names as in the examples of the protocol ([`crate::domain::wire`]).
 fn known_config(id: &'static str, peers: &[&str], design: &[u8]) -> NodeConfig {
     let (random, disk_id) = match id {
         "n1" => (0xcb0f, "1ab29cad602a3acf"),

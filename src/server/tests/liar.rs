@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::domain::{Kind, Message};
 use crate::server::terms::term_limit;
 use crate::server::test_cluster::{End, TestCluster, config, got};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 

@@ -9,11 +9,11 @@ use super::Shell;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Token, TokenId};
 use crate::gateway::api::{Facts, LogSince, Server};
+use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore};
-use crate::slack_text::{Imported, SlackId};
 use crate::storage::uploads::Uploads;
 
 /// How many accounts one step looks through for a token.

@@ -49,7 +49,6 @@ use crate::error::StartError;
 use crate::gateway::irc::IrcGateway;
 #[cfg(feature = "web")]
 use crate::gateway::web::WebGateway;
-use crate::logging::NodeLabel;
 use crate::network::listener::{accept_loop, wake_listener};
 use crate::network::tcp_connection::ConnectionSettings;
 use crate::network::{ConnId, ConnectionManager, UDPHandler};
@@ -57,7 +56,8 @@ use crate::server::server_node::ServerNode;
 use crate::server::step::Step;
 use crate::storage::FileLog;
 use crate::storage::refusers::Refusers;
-use crate::threads::Threads;
+use crate::system::logging::NodeLabel;
+use crate::system::threads::Threads;
 use crate::trace::TraceFile;
 use address::AddressWatch;
 use stepping::StepCombiner;

@@ -10,8 +10,8 @@ use rsntp::{Config, KissCode, LeapIndicator, ProtocolError, SntpClient};
 use rsntp::{SynchronizationError, SynchronizationResult};
 
 use super::Shell;
-use crate::backoff::Backoff;
 use crate::domain::timestamp::AHEAD_MS_MAX;
+use crate::network::backoff::Backoff;
 use crate::network::outgoing::is_timeout;
 use crate::server::core::time_sync::TimeAnswer;
 

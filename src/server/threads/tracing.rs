@@ -5,7 +5,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use crate::network::Network;
 use crate::server::ServerNode;
 use crate::server::settings::NodeConfig;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 use crate::trace::event::{FORMAT, Run};
 use crate::trace::live::Outputs;
 #[cfg(feature = "web")]

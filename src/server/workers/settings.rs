@@ -51,10 +51,10 @@ fn noted<T: Default>(made: Result<T, String>, values: Values) -> (T, InUse) {
 /// When each backup of `chat` in `stores` began.
 #[cfg(feature = "web")]
 fn backup_times(
-    stores: &crate::objects::Stores,
+    stores: &crate::storage::objects::Stores,
     chat: Option<crate::domain::ClusterId>,
 ) -> Result<Vec<u64>, String> {
-    use crate::objects::generations::{Backups, Generation};
+    use crate::storage::objects::generations::{Backups, Generation};
     let Some((plan, chat)) = stores.backups.as_ref().zip(chat) else { return Ok(Vec::new()) };
     let listed = Backups::new(plan.to.clone(), None).of_cluster(chat);
     Ok(listed

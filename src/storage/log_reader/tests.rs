@@ -10,7 +10,7 @@ use super::super::file_log::tests::{chat, chats, filled, reopen, segment_path, s
 use super::super::snapshot::Contents;
 use super::super::{LogOptions, OnDamage, Storage};
 use super::*;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// The limit for every wait.
 const DEADLINE: Duration = Duration::from_secs(30);

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::*;
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 use crate::trace::event::{FORMAT, Kind, Run, TraceEvent};
 use crate::trace::tracer::Sink;
 

@@ -3,9 +3,9 @@
 use serde_json::{Map, Value};
 
 use super::failure::{Failure, Outcome};
+use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::gateway::api::call::decoded;
-use crate::input::json::{BODY_VALUES_MAX, parse};
-use crate::input::text::decode;
+use crate::system::text::decode;
 
 /// The most fields of a form or a query.
 const FIELDS_MAX: usize = 100;

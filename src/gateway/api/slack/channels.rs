@@ -14,7 +14,7 @@ use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::{Kind, Message};
 use crate::gateway::api::ApiError;
 use crate::gateway::api::bot::{Bot, content_of};
-use crate::slack_text::with_names;
+use crate::gateway::slack_text::with_names;
 
 /// The room in which the page and the terminal begin. A new chat lacks it until a person or a bot joins it or posts there.
 pub(super) const LOBBY: &str = "lobby";

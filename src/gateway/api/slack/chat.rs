@@ -14,8 +14,8 @@ use crate::domain::{Cause, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
-use crate::slack_text::bot_message::BotMessage;
-use crate::slack_text::emoji;
+use crate::gateway::slack_text::bot_message::BotMessage;
+use crate::gateway::slack_text::emoji;
 
 impl Method<'_, '_> {
     /// The message in the arguments, whose text is in `field`. Only a message that `is_stored` can have controls.

@@ -10,7 +10,7 @@ use crate::domain::ids::partners;
 use crate::domain::{Index, Kind, Message};
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::feed::Feed;
-use crate::slack_text::with_names;
+use crate::gateway::slack_text::with_names;
 
 fn plain(label: &str) -> Value {
     json!({ "type": "plain_text", "text": with_names(label), "emoji": true })

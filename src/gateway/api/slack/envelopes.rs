@@ -9,7 +9,7 @@ use super::mrkdwn::escaped;
 use crate::domain::content::Cause;
 use crate::domain::content::bots::{Event, Happening, Invocation, Moment, RoomKind};
 use crate::domain::ids::partners;
-use crate::slack_text::{slack_name, with_names};
+use crate::gateway::slack_text::{slack_name, with_names};
 
 /// The envelopes for one entry of a room's history.
 #[derive(Default)]

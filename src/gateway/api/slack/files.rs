@@ -14,10 +14,10 @@ use crate::gateway::api::Answer;
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::{Call, number_of};
 use crate::gateway::api::files::refused;
+use crate::gateway::slack_text::{Imported, of_webhook};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
 use crate::gateway::web::transfer::Refused;
-use crate::slack_text::{Imported, of_webhook};
 
 /// The most files of a message.
 const FILES_MAX: usize = 10;

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::domain::content::bots::Moment;
 use crate::domain::ids::{Name, Named, conversation, partner};
 use crate::gateway::api::Server;
-use crate::slack_text::{Imported, SlackId};
+use crate::gateway::slack_text::{Imported, SlackId};
 
 pub(super) const TEAM: &str = "TROUNDTABLE";
 /// Follows the first letter of each id that is made from a name.

@@ -1,4 +1,4 @@
-//! Turns our Markdown into Slack's markup. [`slack_text`](crate::slack_text) goes the other way.
+//! Turns our Markdown into Slack's markup. [`slack_text`](crate::gateway::slack_text) goes the other way.
 //!
 //! ```text
 //!   **done** [#7](https://ci.example/7) @Anna Berg, a < b        *done* <https://ci.example/7|#7> <@URT0ANNAZ0>, a &lt; b
@@ -13,7 +13,7 @@ use crate::domain::formatting::unformatted;
 use crate::domain::letters::is_letter;
 use crate::domain::markup::{Atom, AtomKind, Role, atoms_with, marks, masked};
 use crate::domain::mentions::{CHANNEL, HERE, TEXT_BYTES_MAX, exact};
-use crate::slack_text::with_names;
+use crate::gateway::slack_text::with_names;
 
 /// The most different `#names` of a text that are looked up, and the most bytes of one.
 const ROOMS_MAX: usize = 20;
@@ -150,8 +150,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::slack_text::bot_message::BotMessage;
-    use crate::slack_text::{SlackId, names_of, slack_name};
+    use crate::gateway::slack_text::bot_message::BotMessage;
+    use crate::gateway::slack_text::{SlackId, names_of, slack_name};
 
     #[test]
     fn a_text_reads_as_slack_would_send_it() {

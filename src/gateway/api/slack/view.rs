@@ -11,8 +11,8 @@ use crate::domain::content::{SharedFile, Update};
 use crate::domain::{ChatText, Kind, Message, TextKind};
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::{ApiError, Seats};
-use crate::slack_text::bot_message::BotMessage;
-use crate::slack_text::{Imported, slack_name};
+use crate::gateway::slack_text::bot_message::BotMessage;
+use crate::gateway::slack_text::{Imported, slack_name};
 
 /// The arguments of a message that have no effect here.
 const IGNORED: [&str; 4] = ["username", "icon_emoji", "icon_url", "metadata"];

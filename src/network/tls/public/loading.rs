@@ -8,9 +8,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 
-use crate::input::text::{decode, read_bytes};
 use crate::network::tls::authority::Certificate;
 use crate::network::tls::provider;
+use crate::system::text::{decode, read_bytes};
 
 /// The most bytes that are read of a file. Certificates are shorter, but a path that is wrong may name an endless device.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
@@ -92,7 +92,7 @@ fn as_pem(bytes: &[u8]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::input::text::tests::as_saved;
+    use crate::system::text::tests::as_saved;
 
     fn pem(name: &str, bytes: &[u8]) -> String {
         let text = data_encoding::BASE64.encode(bytes);

@@ -2,8 +2,8 @@
 
 use crate::domain::content::import::{SLACK_EXPORT, source_of};
 use crate::domain::ids::{Named, partners};
+use crate::gateway::slack_text::SlackId;
 use crate::server::chat_state::{Overview, ReplicatedStorage};
-use crate::slack_text::SlackId;
 
 impl Overview<'_> {
     /// The user name or the room that an import has made of `id`.

@@ -6,11 +6,11 @@ use super::unread::MESSAGES_MAX;
 use super::{Letter, Purpose};
 use crate::domain::content::mail::{Mail, STOP_PATH};
 use crate::domain::ids::partner;
+use crate::domain::visible::visible;
 use crate::domain::{Key, Message};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::Read;
-use crate::visible::visible;
 
 fn one_line(text: &str) -> String {
     visible(&text.split_whitespace().collect::<Vec<_>>().join(" ")).to_string()

@@ -30,8 +30,8 @@ use std::time::Duration;
 
 use crate::domain::request_checks::invalid;
 use crate::domain::{Chat, Content, Kind};
-use crate::fairness::{Bucket, Buckets, Drain, remote_source};
 use crate::network::ConnId;
+use crate::network::fairness::{Bucket, Buckets, Drain, remote_source};
 use crate::server::core::connections::{Conn, Role};
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::step::Step;

@@ -20,8 +20,8 @@ use std::time::Instant;
 
 use crate::domain::content::Limit;
 use crate::domain::{RefusedRequest, RequestError};
-use crate::fairness::{Buckets, Drain, remote_source};
 use crate::network::ConnId;
+use crate::network::fairness::{Buckets, Drain, remote_source};
 use crate::server::core::{Core, Handled};
 use crate::server::settings::ClientLimits;
 use crate::server::step::Step;

@@ -7,9 +7,9 @@ use super::{
 };
 use crate::domain::content::{Naming, Profile};
 use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::visible::visible;
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::core::Request;
-use crate::visible::visible;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
 

@@ -30,7 +30,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 /// The emoji for a `:name:` that the page also takes, such as `:thinking_face:`.
 #[cfg(feature = "web")]
 fn named_by_slack(name: &str) -> Option<&'static str> {
-    crate::slack_text::emoji(name.trim_matches(':'))
+    crate::gateway::slack_text::emoji(name.trim_matches(':'))
 }
 
 #[cfg(not(feature = "web"))]

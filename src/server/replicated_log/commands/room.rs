@@ -3,9 +3,9 @@
 use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
 use crate::domain::content::membership::RoomChange;
+use crate::domain::input::name::readable;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Message, RefusedRequest, RequestError};
-use crate::input::name::readable;
 use crate::server::chat_state::Denial;
 use crate::server::core::Request;
 use crate::server::replicated_log::keep_while_used;

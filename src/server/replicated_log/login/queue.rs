@@ -27,9 +27,9 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use super::password::HashJob;
-use crate::backoff::Backoff;
-use crate::fairness::FairQueue;
 use crate::network::ConnId;
+use crate::network::backoff::Backoff;
+use crate::network::fairness::FairQueue;
 
 /// The maximum number of waiting passwords. If it is reached, the address with the most loses one.
 pub(super) const WAITING_MAX: usize = 4096;

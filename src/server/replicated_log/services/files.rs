@@ -7,10 +7,10 @@ use crossbeam_channel::Sender;
 use sha2::{Digest, Sha256};
 
 use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
+use crate::domain::input::quantity::size_text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::Ticket;
 use crate::domain::{Index, Key, Kind, Message, RefusedRequest, RequestError};
-use crate::input::quantity::size_text;
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::KnownFile;

@@ -10,9 +10,9 @@ use crate::domain::content::settings::{
     Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
     is_of_one_chat, is_of_provider, is_of_stores, is_secret,
 };
+use crate::domain::input::{keyword, trim};
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
-use crate::input::{keyword, trim};
 use crate::server::chat_state;
 use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};

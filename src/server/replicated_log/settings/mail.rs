@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::domain::content::mail::{Email, Encryption, MailSettings, SmtpServer};
 use crate::domain::content::settings::{NONE, Text};
-use crate::input::address::TypedAddress;
-use crate::input::{has_unit_m, keyword, trim};
+use crate::domain::input::address::TypedAddress;
+use crate::domain::input::{has_unit_m, keyword, trim};
 use crate::server::settings::{Retain, parse_age};
 
 const AFTER: Duration = Duration::from_mins(15);

@@ -7,8 +7,8 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::login::Passwords;
 use crate::domain::content::mail::MailSettings;
 use crate::domain::content::settings::{NONE, Values};
-use crate::input::address::{contact, web_url};
-use crate::input::{count, keyword, size, trim, yes_or_no};
+use crate::domain::input::address::{contact, web_url};
+use crate::domain::input::{count, keyword, size, trim, yes_or_no};
 use crate::server::core::Core;
 use crate::server::settings::{
     Admission, ClientLimits, ERASE_WITHIN, FILE_BYTES_MAX, FILE_QUOTA, Retain, RoomAge, parse_age,

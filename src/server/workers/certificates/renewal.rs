@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 
 use super::{Orderer, Request, Resource};
-use crate::backoff::Backoff;
 use crate::domain::{Kind, Message};
+use crate::network::backoff::Backoff;
 use crate::network::http_client::Failure;
 use crate::server::chat_state::certificates::CertificateEntry;
 use crate::server::workers::leader::Leader;

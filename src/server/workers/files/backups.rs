@@ -1,4 +1,4 @@
-//! The thread `backup`: adds a [generation](crate::objects::generations) when one is due, removes old ones, and reports what is wrong.
+//! The thread `backup`: adds a [generation](crate::storage::objects::generations) when one is due, removes old ones, and reports what is wrong.
 //!
 //! The schedule and most faults follow from what the place has, so neither a restart nor a new leader changes them. The [ledger] has the
 //! rest. The leader writes to a bucket. A folder may be on any machine, so each server looks after its own, and a lock keeps apart those
@@ -11,13 +11,13 @@ use std::time::{Duration, Instant};
 
 use super::FileService;
 use super::orders::{ORDER_INTERVAL, SURVEY_INTERVAL, now_ms};
-use crate::backoff::Backoff;
 use crate::domain::ClusterId;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::operation::{BackupStatus, Progress, Task};
-use crate::objects::BackupPlan;
-use crate::objects::generations::survey::{Condition, Survey};
-use crate::objects::generations::{Backups, FORMAT, Generation};
+use crate::network::backoff::Backoff;
+use crate::storage::objects::BackupPlan;
+use crate::storage::objects::generations::survey::{Condition, Survey};
+use crate::storage::objects::generations::{Backups, FORMAT, Generation};
 
 mod ledger;
 mod writer;

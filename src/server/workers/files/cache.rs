@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 
 use crate::domain::content::operation::Ownership;
 use crate::domain::{ClusterId, Index};
-use crate::objects::{FILES, Objects, name_of};
 use crate::storage::files::{find, if_present};
+use crate::storage::objects::{FILES, Objects, name_of};
 use crate::storage::uploads::{FileId, Uploads, id_of};
 
 mod ownership;

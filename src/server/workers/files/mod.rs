@@ -25,7 +25,7 @@ use crate::server::core::jobs::Reports;
 use crate::server::replicated_log::services::files;
 use crate::server::replicated_log::{LogEngine, sites};
 use crate::storage::uploads::{FileId, Uploads};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 mod backups;
 mod bucket;

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use super::FileService;
 use crate::domain::ClusterId;
 use crate::domain::content::operation::{Order, Progress, Task};
-use crate::objects::generations::Backups;
-use crate::objects::{BackupPlan, Objects, try_writing};
 use crate::server::settings::Retain;
+use crate::storage::objects::generations::Backups;
+use crate::storage::objects::{BackupPlan, Objects, try_writing};
 
 /// How often a thread looks for an order.
 pub(super) const ORDER_INTERVAL: Duration = Duration::from_millis(200);

@@ -13,11 +13,11 @@ use crossbeam_channel::bounded;
 
 use super::{Cache, Checks, FileService, Shell, backups};
 use crate::domain::content::operation::{Progress, Skip};
-use crate::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};
 use crate::server::core::jobs::Reports;
 use crate::server::settings::Retain;
+use crate::storage::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};
 use crate::storage::uploads::{FileId, Uploads, id_of};
-use crate::threads::Threads;
+use crate::system::threads::Threads;
 
 /// What a [`FileService`] borrows.
 #[derive(Debug)]

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::backoff::Backoff;
+use crate::network::backoff::Backoff;
 use crate::server::chat_state::mail::Letter;
 
 /// A mail that was queued during an outage waits at most this long after the last attempt. Otherwise one address at which the server

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Outcome;
-use crate::backoff::Backoff;
 use crate::domain::Index;
+use crate::network::backoff::Backoff;
 use crate::server::chat_state::push::{Progress, PushEntry, Pushes, Subscribed};
 
 /// The most attempts under way at one service.

@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 
 use super::Search;
 use super::parts::{READ_MAX, WINDOW, changed_rooms, next_part, origin_at};
-use crate::backoff::Backoff;
 use crate::domain::Index;
+use crate::network::backoff::Backoff;
 use crate::search::index::{self, IndexError, Progress, Writer};
 use crate::server::replicated_log::period_ms;
 

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 use super::Login;
-use crate::backoff::Backoff;
 use crate::domain::content::Registration;
 use crate::domain::content::login::FactorSecret;
 use crate::domain::{Index, TokenId};
+use crate::network::backoff::Backoff;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, PeopleEditor};
 

@@ -7,15 +7,17 @@ use std::{fs, io};
 use super::super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
 use crate::domain::content::settings::is_secret;
 use crate::domain::{Index, Kind, Message};
-use crate::objects::folder::Folder;
-use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS};
-use crate::objects::{BackupPlan, Objects};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
 use crate::server::workers::files::Reach;
 use crate::storage::backup::{NeededFiles, copy_folder};
 use crate::storage::files::if_present;
+use crate::storage::objects::folder::Folder;
+use crate::storage::objects::generations::{
+    Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS,
+};
+use crate::storage::objects::{BackupPlan, Objects};
 use crate::storage::uploads::Uploads;
 
 /// The verified copy of the log and the history, in the data folder, while it is being stored.

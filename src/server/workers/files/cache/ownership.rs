@@ -8,7 +8,7 @@ use std::io;
 use super::Cache;
 use crate::domain::ClusterId;
 use crate::domain::content::operation::Ownership;
-use crate::objects::{has_files, owner};
+use crate::storage::objects::{has_files, owner};
 
 impl Cache {
     /// `None` until the store has answered.

@@ -8,7 +8,7 @@ use super::quoted;
 use crate::domain::content::Profile;
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Subject, is_same_group};
-use crate::visible::visible;
+use crate::domain::visible::visible;
 
 const SUBJECT_BYTES_MAX: usize = 255;
 /// The most groups or claims that a refusal lists.

@@ -22,10 +22,10 @@ use log::LevelFilter;
 use parking_lot::Mutex;
 
 use crate::domain::content::Limit;
+use crate::domain::visible::visible;
 use crate::domain::{ServerState, Term};
 use crate::error::StartError;
-use crate::threads::Threads;
-use crate::visible::visible;
+use crate::system::threads::Threads;
 use output::{Output, write_to_stderr};
 
 mod output;

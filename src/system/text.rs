@@ -4,8 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
-/// The byte order mark.
-pub(crate) const BOM: char = '\u{feff}';
+use crate::domain::input::BOM;
 
 /// The text of the file at `path`, as [`decode`] returns it. The errors do not name the file.
 pub(crate) fn read_text(path: &Path, bytes_max: u64) -> io::Result<String> {

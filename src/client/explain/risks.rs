@@ -6,7 +6,7 @@ use super::servers::has_answered;
 use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
 use crate::domain::content::{ClusterStatus, Liveness};
-use crate::input::quantity::size_text;
+use crate::domain::input::quantity::size_text;
 
 /// What `explain`, `init` and `join` say about two voters.
 pub(crate) const TWO_VOTERS: &str = "With two voters no failure is survived yet: both must run.";

@@ -1,27 +1,28 @@
-//! Input as people save and type it: one reader for text, and one parser for each kind of value.
+//! Input as people save and type it: one parser for each kind of value. [`text`](crate::system::text) reads the files.
 //!
 //! Stray spaces, letter case and the usual spellings give the same result as clean input. What is ambiguous is refused with the cause.
 //! The errors of the parsers continue a sentence that begins with the text.
 //!
-//! Must not know: the wire. What programs send each other is checked strictly, in [`domain`](crate::domain).
+//! Must not know: the wire. What programs send each other is checked strictly, in [`checked`](super::checked).
 
 pub(crate) mod address;
 #[cfg(feature = "web")]
 pub(crate) mod json;
 pub(crate) mod moment;
 pub(crate) mod name;
-pub(crate) mod options;
 pub(crate) mod quantity;
 #[cfg_attr(not(feature = "s3"), allow(dead_code, reason = "only stores have three keys"))]
 pub(crate) mod secret_file;
-pub(crate) mod text;
 
 pub use quantity::duration;
 pub(crate) use quantity::{Quantity, count, has_unit_m, size};
 
+/// The byte order mark.
+pub(crate) const BOM: char = '\u{feff}';
+
 /// `text` without what nobody sees around it: white space, a byte order mark, a zero-width space.
 pub(crate) fn trim(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, text::BOM | '\u{200b}'))
+    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, BOM | '\u{200b}'))
 }
 
 /// `text` as a word from a fixed list: trimmed, and in small letters.
@@ -48,7 +49,7 @@ mod tests {
         for _ in 0..20_000 {
             let text: String =
                 (0..rng.usize(..7)).map(|_| pieces[rng.usize(..pieces.len())]).collect();
-            crate::fuzzing::values(text.as_bytes());
+            crate::testing::fuzzing::values(text.as_bytes());
         }
     }
 }

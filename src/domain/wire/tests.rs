@@ -22,8 +22,8 @@ use crate::domain::{
 };
 use crate::error::RequestError;
 
-const MESSAGES: &str = include_str!("../../docs/reference/messages.md");
-const PROTOCOL: &str = include_str!("../../docs/reference/protocol.md");
+const MESSAGES: &str = include_str!("../../../docs/reference/messages.md");
+const PROTOCOL: &str = include_str!("../../../docs/reference/protocol.md");
 
 /// The code block of the protocol's page that begins with `start`, without `start`.
 fn block(start: &str) -> &'static str {
@@ -308,13 +308,13 @@ fn every_type_has_an_example_or_belongs_to_another_design() {
 fn every_kind_of_content_has_an_example() {
     let shown: BTreeSet<&str> = examples().iter().map(|(content_type, _)| *content_type).collect();
     let sources = [
-        include_str!("../domain/content.rs"),
-        include_str!("../domain/content/election.rs"),
-        include_str!("../domain/content/chat_store.rs"),
-        include_str!("../domain/content/member.rs"),
-        include_str!("../domain/content/account.rs"),
-        include_str!("../domain/content/cluster.rs"),
-        include_str!("../domain/content/room.rs"),
+        include_str!("../content.rs"),
+        include_str!("../content/election.rs"),
+        include_str!("../content/chat_store.rs"),
+        include_str!("../content/member.rs"),
+        include_str!("../content/account.rs"),
+        include_str!("../content/cluster.rs"),
+        include_str!("../content/room.rs"),
     ];
     let parts = [
         "OrderStatus",
@@ -354,7 +354,7 @@ fn every_kind_of_content_has_an_example() {
     for name in names.filter(|name| !parts.contains(name)) {
         assert!(shown.contains(name), "{name} has no example");
     }
-    let raft = include_str!("../domain/raft_content.rs").lines().filter_map(|line| {
+    let raft = include_str!("../raft_content.rs").lines().filter_map(|line| {
         let rest = line.strip_prefix("pub struct ").or_else(|| line.strip_prefix("pub enum "))?;
         rest.split([' ', '(']).next()
     });

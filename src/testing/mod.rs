@@ -1,4 +1,6 @@
-//! Helpers for unit tests.
+//! Helpers for unit tests, and the entry points of the fuzzer.
+
+pub mod fuzzing;
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};

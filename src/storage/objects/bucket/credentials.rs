@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 use rusty_s3::Credentials;
 
-use crate::input::secret_file::StoreKeys;
+use crate::domain::input::secret_file::StoreKeys;
 
 const BYTES_MAX: u64 = 16 * 1024;
 
@@ -49,7 +49,7 @@ impl CredentialsFile {
 }
 
 fn read(path: &Path) -> Result<Credentials, String> {
-    parse(&crate::input::text::read_text(path, BYTES_MAX).map_err(|it| it.to_string())?)
+    parse(&crate::system::text::read_text(path, BYTES_MAX).map_err(|it| it.to_string())?)
 }
 
 fn parse(text: &str) -> Result<Credentials, String> {

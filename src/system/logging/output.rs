@@ -138,7 +138,7 @@ mod tests {
     use crossbeam_channel::{bounded, unbounded};
 
     use super::*;
-    use crate::threads::Threads;
+    use crate::system::threads::Threads;
 
     const LONG: Duration = Duration::from_secs(30);
 

@@ -8,7 +8,7 @@ use std::io;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::error::StartError;
-use crate::system_limits;
+use crate::system::limits;
 
 /// Reserved for the log and its snapshots, the data folder, the search index, the listener and discovery (about 23 together), for dials,
 /// and for connections that are being refused.
@@ -79,14 +79,14 @@ pub fn raise_for_server(wanted: Option<usize>) -> Result<Connections, StartError
             "the limit of open files is {limit}, but a server needs at least {SERVER_LEAST}; {REMEDY}"
         )));
     }
-    let threads = system_limits::threads();
+    let threads = limits::threads();
     let connections = Connections::within(wanted, limit, threads);
     if connections.clients < wanted.unwrap_or(SERVER_WANTS) {
         log::info!(
             "accepts at most {} clients: the system allows {limit} open files ({REMEDY}) and about {threads} threads \
              ({})",
             connections.clients,
-            system_limits::THREADS_REMEDY
+            limits::THREADS_REMEDY
         );
     }
     Ok(connections)

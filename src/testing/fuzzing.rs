@@ -10,8 +10,8 @@ use crate::domain::content::{
     ClientJoin, ClusterStatus, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello,
     HistoryPage, JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, SyncContent,
 };
+use crate::domain::input::{self, address::TypedAddress};
 use crate::domain::{Chat, Key, Message, NodeId, raft_content};
-use crate::input::{self, address::TypedAddress};
 use crate::network::Batch;
 use crate::network::framing::Decoder;
 use crate::server::settings::{Retain, RoomAge};
@@ -138,7 +138,7 @@ pub fn first(data: &[u8]) {
 pub fn files(data: &[u8]) {
     let Some((which, data)) = data.split_first() else { return };
     if *which == b'k' {
-        let _ = input::text::decode(data).map(|text| text.parse::<Key>());
+        let _ = crate::system::text::decode(data).map(|text| text.parse::<Key>());
         return;
     }
     let file = tempfile::NamedTempFile::new_in(memory()).expect("a file");
@@ -157,7 +157,7 @@ pub fn values(data: &[u8]) {
     let _ = crate::network::tls::inspection::sight_of(&[data.into()], "chat.test");
     #[cfg(feature = "acme")]
     crate::network::tls::ordered::renewal_id(&data.into());
-    let Ok(text) = input::text::decode(data) else { return };
+    let Ok(text) = crate::system::text::decode(data) else { return };
     #[cfg(feature = "acme")]
     if let Ok(name) = crate::cli::certificates::domain(&text) {
         assert_eq!(crate::cli::certificates::domain(&name), Ok(name));
@@ -193,7 +193,7 @@ pub fn values(data: &[u8]) {
     }
     #[cfg(feature = "replicated-log")]
     {
-        use crate::objects::generations::{Generation, Manifest, chats::Chats};
+        use crate::storage::objects::generations::{Generation, Manifest, chats::Chats};
         let _ = Generation::parse(crate::domain::ClusterId::default(), &text);
         let _ = [1, 2].map(|format| Manifest::decode(data, ("", format), None));
         let mut chats = Chats::default();
@@ -280,16 +280,16 @@ pub fn export(data: &[u8]) {
 #[cfg(feature = "import")]
 pub fn slack(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
-    assert!(crate::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
+    assert!(crate::gateway::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
     let message = input::json::parse(data, usize::MAX).unwrap_or_default();
-    crate::slack_text::markdown(&message, &());
+    crate::gateway::slack_text::markdown(&message, &());
     #[cfg(feature = "slack")]
-    crate::slack_text::bot_message::BotMessage::of(
+    crate::gateway::slack_text::bot_message::BotMessage::of(
         &message,
-        &crate::slack_text::Imported::new(),
+        &crate::gateway::slack_text::Imported::new(),
         true,
     );
-    crate::slack_text::of_webhook(&message, &crate::slack_text::Imported::new());
+    crate::gateway::slack_text::of_webhook(&message, &crate::gateway::slack_text::Imported::new());
 }
 
 /// A folder in memory, where files need no disk.

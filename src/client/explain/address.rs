@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::{Condition, NamedFinding};
 use crate::domain::content::ClusterStatus;
-use crate::input::address::TypedAddress;
+use crate::domain::input::address::TypedAddress;
 
 /// The domains of RFC 2606, which the public DNS never leads to a chat.
 const RESERVED: [&str; 6] =

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
 
-use super::{Quantity, count, keyword, size, trim};
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::input::{Quantity, count, keyword, size, trim};
 
 /// What a parser may return.
 pub(crate) trait Value: Clone + Send + Sync + 'static {}

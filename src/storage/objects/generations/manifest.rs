@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::damaged;
 use crate::domain::{Index, Key};
-use crate::objects::name_of;
+use crate::storage::objects::name_of;
 use crate::storage::uploads::FileId;
 
 /// See the module.

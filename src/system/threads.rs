@@ -16,7 +16,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, select};
 use parking_lot::Mutex;
 
 use crate::domain::content::Limit;
-use crate::system_limits;
+use crate::system::limits;
 
 /// The stack size of a connection's reader or writer, in bytes: there may be ten thousand of them.
 ///
@@ -31,7 +31,7 @@ const SPARE: usize = 16;
 /// The running threads of this process that [`Threads`] started.
 static SLOTS: LazyLock<Slots> = LazyLock::new(|| Slots {
     running: AtomicUsize::new(0),
-    most: system_limits::threads(),
+    most: limits::threads(),
     refused: AtomicU64::new(0),
 });
 
@@ -61,7 +61,7 @@ impl Slots {
         Err(io::Error::other(format!(
             "{} threads run, the limit of the system for this process; {}",
             self.most - spare,
-            system_limits::THREADS_REMEDY
+            limits::THREADS_REMEDY
         )))
     }
 }
