@@ -11,11 +11,9 @@ use std::iter::Peekable;
 use std::ops::Range;
 use std::vec::IntoIter;
 
-use self::blocks::{count_ones, gap_between_ones, item, list_item, quote, quoted_code, unquoted};
+use self::blocks::{Block, Dialect, Item, after_bullet, blocks, quoted_code};
 use crate::domain::formatting::{BOLD, ITALIC, STRUCK_OUT, UNDERLINE};
-use crate::domain::markup::{
-    Atom, AtomKind, Role, displayed_atoms, heading, is_pasted, marks, masked,
-};
+use crate::domain::markup::{Atom, AtomKind, Role, displayed_atoms, marks, masked};
 
 /// Turns the look of code on, and then off.
 pub(super) const CODE: char = '\u{11}';
@@ -31,65 +29,30 @@ pub(crate) fn with_codes(text: &str) -> String {
     if text.len() > TEXT_BYTES_MAX {
         return text.into();
     }
-    let text = counted(text);
-    let (mut writer, masked) = Writer::of(&text);
-    let (mut start, is_prose) = (0, !is_pasted(&masked));
-    for line in masked.split('\n') {
-        let (depth, mut rest) = unquoted(line);
+    let atoms = displayed_atoms(text, |_| false);
+    let masked = masked(text, &atoms);
+    let mut writer = Writer::new(text, &masked, atoms);
+    for (depth, block) in blocks(text, &masked, Dialect::Terminal) {
         writer.depth = depth;
-        writer.out.push_str(&BAR.repeat(depth));
-        let is_block = |it: &&str| {
-            quote(it).is_some() || is_prose && (heading(it).is_some() || list_item(it).is_some())
-        };
-        let title = heading(rest).filter(|_| is_prose);
-        if let Some(words) = item(rest).filter(|_| is_prose) {
-            writer.out.extend([&rest[..rest.len() - rest.trim_start_matches(' ').len()], "• "]);
-            rest = words;
-        } else {
-            rest = title.or(rest.strip_prefix('\\').filter(is_block)).unwrap_or(rest);
+        match block {
+            Block::List(items) => items.iter().for_each(|item| writer.item(item)),
+            Block::Table(_) => unreachable!("the terminal's dialect has no tables"),
+            Block::Heading(title) => {
+                let look = String::from_iter([BOLD, UNDERLINE]);
+                writer.line(&look, title, &look);
+            }
+            Block::Line(line) => writer.line("", line, ""),
         }
-        let look = title.iter().flat_map(|_| [BOLD, UNDERLINE]);
-        writer.out.extend(look.clone());
-        writer.inline(rest, start + line.len() - rest.len());
-        writer.out.extend(look.chain(['\n']));
-        start += line.len() + 1;
     }
     writer.out.pop();
     writer.out
 }
 
-/// `text` with the numbers that readers see in its lists.
-fn counted(text: &str) -> String {
-    let masked = masked(text, &displayed_atoms(text, |_| false));
-    if text.len() > TEXT_BYTES_MAX || is_pasted(&masked) {
-        return text.into();
-    }
-    let (depths, words): (Vec<_>, Vec<_>) = masked.split('\n').map(unquoted).unzip();
-    let (mut lines, mut at) = (Vec::new(), 0);
-    while at < words.len() {
-        lines.push((depths[at], words[at]));
-        let gap = gap_between_ones(&words, at + 1, (text, &masked));
-        let is_one_quote = depths[at..=at + gap].iter().all(|depth| *depth == depths[at]);
-        at += if is_one_quote { 1 + gap } else { 1 };
-    }
-    let level = |&(depth, line): &(usize, &str)| list_item(line).map(|_| depth);
-    let (mut out, mut done) = (String::new(), 0);
-    for run in lines.chunk_by(|above, below| level(above) == level(below)) {
-        let mut items: Vec<_> = run.iter().filter_map(|(_, line)| list_item(line)).collect();
-        count_ones(&mut items);
-        for ((_, line), (indent, number, _)) in run.iter().zip(items) {
-            let Some(number) = number else { continue };
-            let start = line.as_ptr().addr() - masked.as_ptr().addr() + indent;
-            out.extend([&text[done..start], &number.to_string()]);
-            done = start + text[start..].bytes().take_while(u8::is_ascii_digit).count();
-        }
-    }
-    out + &text[done..]
-}
-
 /// Writes the parts of a text, in order.
 struct Writer<'a> {
     text: &'a str,
+    /// `text` with its atoms masked. The methods take slices of it.
+    masked: &'a str,
     atoms: Peekable<IntoIter<Atom>>,
     /// The number of quotes around the current line.
     depth: usize,
@@ -97,15 +60,35 @@ struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    /// The writer of `text`, and the text with its atoms masked.
-    fn of(text: &'a str) -> (Self, String) {
-        let atoms = displayed_atoms(text, |_| false);
-        let masked = masked(text, &atoms);
-        (Self { text, atoms: atoms.into_iter().peekable(), depth: 0, out: String::new() }, masked)
+    fn new(text: &'a str, masked: &'a str, atoms: Vec<Atom>) -> Self {
+        Self { text, masked, atoms: atoms.into_iter().peekable(), depth: 0, out: String::new() }
     }
 
-    /// Writes the masked `line`, which begins at the byte `start`.
-    fn inline(&mut self, line: &str, start: usize) {
+    fn item(&mut self, item: &Item) {
+        let (indent, rest) = item.line.split_at(item.indent);
+        if let Some(number) = item.number {
+            self.line(
+                &format!("{indent}{number}"),
+                rest.trim_start_matches(|c: char| c.is_ascii_digit()),
+                "",
+            );
+        } else if let Some(words) = after_bullet(rest) {
+            self.line(&format!("{indent}• "), words, "");
+        } else {
+            self.line("", item.line, "");
+        }
+        item.gap.iter().for_each(|line| self.line("", line, ""));
+    }
+
+    /// Writes a whole line: the bars of its quotes, and `words` between `before` and `after`.
+    fn line(&mut self, before: &str, words: &str, after: &str) {
+        self.out.extend([&BAR.repeat(self.depth), before]);
+        self.inline(words);
+        self.out.extend([after, "\n"]);
+    }
+
+    fn inline(&mut self, line: &str) {
+        let start = line.as_ptr().addr() - self.masked.as_ptr().addr();
         let mut done = start;
         for (mark, role) in marks(line) {
             self.plain(done..start + mark.start);
@@ -136,8 +119,10 @@ impl<'a> Writer<'a> {
                 AtomKind::Code => format!("{CODE}{words}{CODE}"),
                 // The address is shown, too, so that no text hides where a link leads.
                 AtomKind::Link => {
-                    let (mut label, masked) = Self::of(words);
-                    label.inline(&masked, 0);
+                    let atoms = displayed_atoms(words, |_| false);
+                    let masked = masked(words, &atoms);
+                    let mut label = Writer::new(words, &masked, atoms);
+                    label.inline(&masked);
                     let target = &self.text[inner.end + 2..whole.end - 1];
                     format!("{UNDERLINE}{}{UNDERLINE} <{target}>", label.out)
                 }
@@ -164,13 +149,13 @@ pub(crate) fn check(text: &str) {
     let text = text.replace(crate::domain::formatting::is_code, "");
     let coded = with_codes(&text);
     let kept = |text: &str| text.replace(|c: char| !c.is_alphanumeric() && c != '\n', "");
-    let counted = counted(&text);
-    assert_eq!(kept(&coded), kept(&counted));
-    for (typed, shown) in text.split('\n').zip(counted.split('\n')).filter(|(a, b)| a != b) {
+    let (typed, shown) = (kept(&text), kept(&coded));
+    assert_eq!(typed.matches('\n').count(), shown.matches('\n').count(), "{coded:?}");
+    for (typed, shown) in typed.split('\n').zip(shown.split('\n')).filter(|(a, b)| a != b) {
         let (before, after) = typed.split_once('1').expect("only the number 1 changes");
-        assert!(shown.starts_with(before) && shown.ends_with(after), "{shown:?}");
+        let number = shown.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
+        assert!(number.is_some_and(|number| number.parse::<u16>().is_ok()), "{shown:?}");
     }
-    assert_eq!(counted.lines().count(), text.lines().count());
     for code in [BOLD, ITALIC, STRUCK_OUT, UNDERLINE, CODE] {
         assert!(coded.matches(code).count().is_multiple_of(2), "{coded:?}");
     }

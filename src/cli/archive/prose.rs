@@ -1,20 +1,16 @@
-//! The text of a message as HTML. [`markup`](crate::domain::markup) finds its code, links and marks, and this adds the blocks of the page.
+//! The text of a message as HTML. [`markup`](crate::domain::markup) finds its code, links and marks, and [`blocks()`] its quotes, lists and tables.
 //!
 //! Promise: each byte of the text passes through [`escaped`], and a link has only the schemes that the parser takes.
 
 use std::ops::Range;
 
 use crate::cli::markdown::CODE;
-use crate::cli::markdown::blocks::{
-    DEPTH_MAX, count_ones, gap_between_ones, list_item, quote, quoted_code,
-};
+use crate::cli::markdown::blocks::{Block, DEPTH_MAX, Dialect, Item, blocks, quoted_code};
 use crate::domain::emoji::{may_follow, name_at};
 use crate::domain::formatting::{
     BOLD, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, without_ansi,
 };
-use crate::domain::markup::{
-    Atom, AtomKind, Role, atoms, displayed_atoms, heading, is_pasted, marks, masked,
-};
+use crate::domain::markup::{Atom, AtomKind, Role, atoms, displayed_atoms, marks, masked};
 
 /// A longer text is shown as it was written.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
@@ -56,46 +52,10 @@ pub(super) fn html_of(styled: &str, names: &dyn Lookup) -> String {
     }
     let atoms = &displayed_atoms(&text, |name| names.person(name).is_some());
     let masked = &masked(&text, atoms);
-    let mut writer = Writer {
-        text: &text,
-        masked,
-        atoms,
-        styles: &styles,
-        names,
-        is_prose: !is_pasted(masked),
-        depth: 0,
-        out: String::new(),
-    };
-    writer.blocks(&masked.split('\n').collect::<Vec<_>>(), 0);
+    let mut writer =
+        Writer { text: &text, masked, atoms, styles: &styles, names, depth: 0, out: String::new() };
+    writer.blocks();
     writer.out
-}
-
-/// The cells of a row. None if `line` has no bar.
-fn cells(line: &str) -> Vec<&str> {
-    let bars = line.match_indices('|').map(|it| it.0).filter(|at| !line[..*at].ends_with('\\'));
-    let mut start = 0;
-    let all: Vec<&str> = bars
-        .chain([line.len()])
-        .map(|end| line[std::mem::replace(&mut start, end + 1)..end].trim())
-        .collect();
-    let is_cell = |(at, it): &(usize, &&str)| {
-        all.len() > 1 && (!it.is_empty() || (1..all.len() - 1).contains(at))
-    };
-    all.iter().enumerate().filter(is_cell).map(|it| *it.1).collect()
-}
-
-/// The head, the rule and the rows of the table that `lines` begin with.
-fn table_rows<'a>(lines: &[&'a str]) -> Vec<Vec<&'a str>> {
-    let rule = lines.get(1).map(|it| cells(it)).unwrap_or_default();
-    let is_rule = |it: &&str| it.contains('-') && it.trim_matches(':').bytes().all(|it| it == b'-');
-    let is_table =
-        !rule.is_empty() && rule.iter().all(is_rule) && cells(lines[0]).len() == rule.len();
-    lines
-        .iter()
-        .take_while(|_| is_table)
-        .map(|it| cells(it))
-        .take_while(|it| !it.is_empty())
-        .collect()
 }
 
 /// Each line or cell that its methods take is a part of `masked`, which has the indexes of `text`.
@@ -106,52 +66,41 @@ struct Writer<'a> {
     /// Those of IRC.
     styles: &'a [(Range<usize>, Format)],
     names: &'a dyn Lookup,
-    /// Whether the text may have lists and headings.
-    is_prose: bool,
     /// The number of quotes around the current line.
     depth: usize,
     out: String,
 }
 
 impl Writer<'_> {
-    /// Writes `lines`, which stand within `depth` quotes.
-    fn blocks(&mut self, mut lines: &[&str], depth: usize) {
-        let (is_prose, mut line_break) = (self.is_prose, "");
-        while let Some(line) = lines.first() {
-            self.depth = depth;
-            let quoted: Vec<_> =
-                lines.iter().map_while(|it| quote(it).filter(|_| depth < DEPTH_MAX)).collect();
-            let (mut items, mut gaps, mut listed) = (Vec::new(), Vec::new(), 0);
-            while is_prose && let Some(item) = lines.get(listed).copied().and_then(list_item) {
-                let gap = gap_between_ones(lines, listed + 1, (self.text, self.masked));
-                items.push(item);
-                gaps.push(&lines[listed + 1..][..gap]);
-                listed += 1 + gap;
-            }
-            let rows = if quoted.len() + items.len() > 0 { Vec::new() } else { table_rows(lines) };
-            lines = &lines[(quoted.len() + listed + rows.len()).max(1)..];
-            let due = std::mem::take(&mut line_break);
-            if !quoted.is_empty() {
-                self.within("blockquote", "", |it| it.blocks(&quoted, depth + 1));
-            } else if !items.is_empty() {
-                count_ones(&mut items);
-                self.list(&items, &gaps);
-            } else if !rows.is_empty() {
-                self.within("table", "", |it| it.table(&rows));
-            } else if let Some(title) = heading(line).filter(|_| is_prose) {
-                self.within("p", r#" class="heading""#, |it| it.inline(title));
-            } else {
-                let is_block = |it: &&str| {
-                    quote(it).is_some()
-                        || is_prose && (heading(it).is_some() || list_item(it).is_some())
-                };
-                self.out.push_str(due);
-                self.inline(line.strip_prefix('\\').filter(is_block).unwrap_or(line));
-                // The margin of a block stands for the empty lines after it.
-                let is_margin = line.is_empty() && due.is_empty() && !self.out.is_empty();
-                line_break = if is_margin || self.out.ends_with("</pre>") { "" } else { "\n" };
+    fn blocks(&mut self) {
+        let mut line_break = "";
+        for (depth, block) in blocks(self.text, self.masked, Dialect::Page) {
+            let due = if depth == self.depth { line_break } else { "" };
+            line_break = "";
+            self.set_depth(depth);
+            match block {
+                Block::List(items) => self.list(&items),
+                Block::Table(rows) => self.within("table", "", |writer| writer.table(&rows)),
+                Block::Heading(title) => {
+                    self.within("p", r#" class="heading""#, |writer| writer.inline(title));
+                }
+                Block::Line(line) => {
+                    self.out.push_str(due);
+                    self.inline(line);
+                    // The margin of a block stands for the empty lines after it.
+                    let is_margin = line.is_empty() && due.is_empty() && !self.out.is_empty();
+                    line_break = if is_margin || self.out.ends_with("</pre>") { "" } else { "\n" };
+                }
             }
         }
+        self.set_depth(0);
+    }
+
+    /// Closes or opens quotes until `depth` of them are open.
+    fn set_depth(&mut self, depth: usize) {
+        let tag = if depth < self.depth { "</blockquote>" } else { "<blockquote>" };
+        self.out.push_str(&tag.repeat(depth.abs_diff(self.depth)));
+        self.depth = depth;
     }
 
     fn within(&mut self, tag: &str, attributes: &str, fill: impl FnOnce(&mut Self)) {
@@ -160,11 +109,10 @@ impl Writer<'_> {
         self.out.extend(["</", tag, ">"]);
     }
 
-    /// `gaps` has the lines that follow each item and belong to it.
-    fn list(&mut self, items: &[(usize, Option<u16>, &str)], gaps: &[&[&str]]) {
+    fn list(&mut self, items: &[Item]) {
         // The indent and the tag of each list around the item.
         let mut open: Vec<(usize, &str)> = Vec::new();
-        for (&(indent, number, words), gap) in items.iter().zip(gaps) {
+        for &Item { indent, number, words, ref gap, .. } in items {
             let tag = number.map_or("ul", |_| "ol");
             let is_inside = |open: &[(usize, &str)]| {
                 open.last().is_none_or(|it| indent >= it.0 + 2 && open.len() < DEPTH_MAX)
@@ -183,7 +131,7 @@ impl Writer<'_> {
             }
             self.out.push_str(&number.map_or("<li>".into(), |it| format!(r#"<li value="{it}">"#)));
             self.inline(words);
-            for line in *gap {
+            for line in gap {
                 self.inline(line.trim_matches(' '));
             }
         }
@@ -264,7 +212,6 @@ impl Writer<'_> {
                     atoms: &code,
                     styles,
                     names: &(),
-                    is_prose: false,
                     depth: 0,
                     out: String::new(),
                 };
