@@ -36,6 +36,8 @@ pub(crate) enum Cause {
     SiteUnavailable,
     /// The site that is to be given up as lost still answers.
     SiteStillHeard,
+    /// The sites refuse the request for another reason, such as a site that was restored or removed.
+    Sites,
     /// The request would displace a chat or a site that still runs.
     StillRuns,
     /// The server has no place for backups.

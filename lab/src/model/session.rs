@@ -15,6 +15,8 @@ const SILENCE: Ms = 2000;
 const REDIAL: Ms = 100;
 /// These have the id of a request, but do not answer it.
 const NOTICES: [&str; 6] = ["CHAT", "UPDATE", "DELETE", "KICK", "MODE", "READ"];
+/// The causes of an ERROR that blame a site.
+const CAUSES_OF_SITES: [&str; 3] = ["site_unavailable", "site_still_heard", "sites"];
 
 pub(super) fn frame(kind: &str, room: &str, content: Value) -> Value {
     json!({"type": kind, "room_id": room, "content": content})
@@ -52,7 +54,8 @@ impl Answer {
 
     /// Whether it refuses only because another site is needed.
     pub(super) fn blames_a_site(&self) -> bool {
-        self.error().is_some_and(|it| it.starts_with("CHANGE_REFUSED") && it.contains("site"))
+        self.frame["type"] == "ERROR"
+            && CAUSES_OF_SITES.contains(&text(&self.frame["content"]["cause"]))
     }
 }
 

@@ -130,6 +130,7 @@ impl Denial {
     pub(crate) fn cause(self) -> Cause {
         match self {
             Self::ForbiddenBecause((cause, _)) | Self::SiteBecause((cause, _)) => cause,
+            Self::Site(_) => Cause::Sites,
             Self::KeyInUse => Cause::KeyInUse,
             Self::NoTimer => Cause::NoTimer,
             _ => Cause::Other,
@@ -260,7 +261,7 @@ mod tests {
         assert_eq!(json(Denial::ARCHIVED), "\"not_allowed\"");
         assert_eq!(json(Denial::SiteBecause((Cause::SiteUnavailable, "words"))), "\"site\"");
         assert_eq!(json(Denial::Site("words")), "\"site\"");
-        for denial in [Denial::KeyInUse, Denial::NoTimer] {
+        for denial in [Denial::KeyInUse, Denial::NoTimer, Denial::Site("words")] {
             let received: Denial = serde_json::from_str(&json(denial)).unwrap();
             assert_eq!(received.cause(), denial.cause());
         }

@@ -82,15 +82,9 @@ pub(super) fn tell_waiting(engine: &mut LogEngine, core: &mut Core, step: &Step)
                     "{}; if the change removes a right, this site enforces that already",
                     waiting.reason()
                 );
-                core.refuse(
-                    *conn,
-                    &RequestError::ChangeRefused {
-                        message_id: entry.message_id.clone(),
-                        reason,
-                        later: false,
-                    },
-                    step,
-                );
+                let message_id = entry.message_id.clone();
+                let error = RequestError::ChangeRefused { message_id, reason, later: false };
+                core.refuse(*conn, error.because(Cause::Sites), step);
             } else {
                 return false;
             }
