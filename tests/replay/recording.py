@@ -13,7 +13,7 @@ ARROW = " => "
 # Fields with the index of a log entry. An index that the scenario has named is shown as `$name`.
 INDEXES = {"id", "thread", "next", "seq", "index", "file", "position", "until", "read_index", "saved", "after"}
 # Fields that differ from run to run. Only their types are compared.
-VARYING = re.compile(r"(.*_)?(ms|time|timestamp|ts|url|cursor)|url_private.*|edited|created|updated|read_until|session|message_id|path|token|address|team_id|event_id|envelope_id")
+VARYING = re.compile(r"(.*_)?(ms|time|timestamp|ts|url|cursor)|url_private.*|edited|created|updated|read_until|session|message_id|path|token|address|team_id|event_id|envelope_id|permalink|reference")
 
 
 def shape(value):

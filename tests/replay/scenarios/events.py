@@ -77,6 +77,21 @@ def commands(chat):
     chat.note("GET events <a command>", outcome(True, 200, event | {"id": "$command"}))
 
 
+def controls(chat):
+    path, stream = "rooms/ops/messages", Stream(chat, "?rooms=")
+    button, menu = {"id": "ship", "label": "Ship", "value": "4.2"}, {"id": "delay", "label": "Later", "options": [{"label": "An hour", "value": "1h"}]}
+    for control in [*variants(button, style="primary", group="row", url="https://ci.example.org", confirm={"text": "Sure?"}), menu]:
+        chat.api("POST", path, {"text": "Ship?", "controls": [control]}, chat.news("ops", "controls"), by="helper")
+    chat.post("offer", "ops", {"text": "Ship?", "controls": [button, menu]}, by="helper")
+    shown = chat.read(f"{path}/$offer", "text", "controls")
+    chat.api("PATCH", f"{path}/$offer", chat.must("GET", f"{path}/$offer"), shown, "<fetched controls, unchanged>", by="helper")
+    click = {"type": "COMMAND", "message_id": "click", "room_id": "ops", "content": {"kind": "click", "index": "$offer", "id": "ship", "value": "4.2"}}
+    chat.wire("bob", "ops", accepts=["COMMAND"]).send_frame(chat.filled(click))
+    event = next(data for name, data, _ in stream.events if name == "click")
+    chat.note("GET events <a click>", outcome(True, 200, event | {"id": "$click", "message": event["message"] == chat.names["offer"]}))
+    chat.api("PATCH", f"{path}/$offer", "Shipped", lambda: chat.must("GET", f"{path}/$offer").get("controls"), by="helper")
+
+
 def play(chat, since):
     for query, rooms in {"?rooms=short&after=$expired": ["short"], "?rooms=short&after=0": ["short"], "?rooms=ops&after=$deleted": ["ops"]}.items():
         chat.note(f"GET events{query}", outcome(True, 200), Stream(chat, query, rooms).heard)
@@ -92,3 +107,5 @@ def play(chat, since):
     chat.note("GET events <a message in ops> by new_token", outcome(True, 200), stream.heard)
     if since("0.6.0"):
         commands(chat)
+    if since("0.7.0"):
+        controls(chat)

@@ -55,6 +55,9 @@ def backups(chat):
         chat.command(f"settings {line}", is_on)
 
 
-def play(chat, _since):
+def play(chat, since):
     for part in (values, send_back, backups):
         part(chat)
+    if since("0.7.0"):
+        for line in ("set push=no", "unset push"):
+            chat.command(f"settings {line}", value_of(chat, "push"))

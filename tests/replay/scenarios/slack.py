@@ -114,7 +114,25 @@ def listen(chat):
     chat.note("Socket Mode <a private message>", outcome(True, 101, next(stream)))
 
 
+def members_and_buttons(chat):
+    chat.names["bot"] = call(chat, "auth.test", {})[1]["bot_id"]
+    case(chat, "bots.info", {"bot": "$bot"})
+    case(chat, "conversations.members", {"channel": "$ops"})
+    status, answer = call(chat, "conversations.setTopic", {"channel": "$ops", "topic": "the release"})
+    chat.note("conversations.setTopic <a new topic>", outcome(answer["ok"], status, answer["channel"]["topic"]["value"]))
+    for method in ("join", "leave"):
+        case(chat, f"conversations.{method}", {"channel": "#short"}, lambda: chat.rooms()["short"]["members"])
+    for ts in ("$root", GONE):
+        case(chat, "chat.getPermalink", {"channel": "$ops", "message_ts": ts})
+    case(chat, "chat.postEphemeral", {"channel": "$ops", "user": "$user", "text": "only for you"}, chat.news("ops"))
+    button = {"type": "button", "action_id": "ship", "value": "4.2", "text": {"type": "plain_text", "text": "Ship"}}
+    blocks = [SECTION, {"type": "actions", "block_id": "row", "elements": [button]}]
+    case(chat, "chat.postMessage", {"channel": "$ops", "blocks": blocks}, chat.news("ops", "controls"))
+
+
 def play(chat, since):
     if since("0.6.0"):
         for part in (read, write, upload, listen):
             part(chat)
+    if since("0.7.0"):
+        members_and_buttons(chat)

@@ -141,7 +141,27 @@ def administer(chat):
         request(chat, ann, "ACCOUNT", None, {"kind": "token", "name": name, "token": {"id": "$token_id"}})
 
 
-def play(chat, _since):
+def quote(chat):
+    ann, bob = chat.wire("ann", "ops", "board-room"), chat.wire("bob", "ops")
+    for content in variants({"message": "$old"}, readers_of="town") + [{"message": "$deleted"}]:
+        request(chat, ann, "QUOTATION", "ops", content)
+    request(chat, bob, "QUOTATION", "board-room", {"message": "$secret"})
+    chat.names["reference"] = ann.ask("QUOTATION", room_id="board-room", content=chat.filled({"message": "$secret"}))["content"]["reference"]
+    request(chat, ann, "CHAT", "ops", "\x01TAGS +roundtable/quote=$reference\x01look", chat.news("ops"), "<a quotation of a private room>")
+    chat.names["quoting"] = chat.must("GET", "rooms/ops/messages?limit=1")["messages"][0]["id"]
+    for name, reader in {"ann": ann, "bob": bob}.items():
+        request(chat, reader, "QUOTATION", "ops", {"quoted_by": "$quoting"}, label=f"<the quoted message, for {name}>")
+        chat.api("GET", "rooms/ops/messages/$quoting", by=name)
+
+
+def causes(chat):
+    ann = chat.wire("ann", "ops")
+    for kind, content in [("TIMER", {"kind": "cancel", "id": "unknown"}), ("REACT", {"index": "$old", "emoji": ":no_such:"})]:
+        refusal = ann.exchange(chat.filled({"type": kind, "room_id": "ops", "content": content}))["content"]
+        chat.note(f"{kind} ops <the cause of its refusal>", outcome(False, refusal["code"], refusal["cause"]))
+
+
+def play(chat, since):
     bob = chat.wire("bob", accepts=NOTICES)
     for room, content in [("ops", {"history": 1}), ("short", {"after": "$expired"}), ("town", {"history": None, "x_trace": "7"}), ("board-room", None)]:
         request(chat, bob, "JOIN_ROOM", room, content)
@@ -152,3 +172,6 @@ def play(chat, _since):
     administer(chat)
     ways_in(chat)
     log_in(chat)
+    if since("0.7.0"):
+        quote(chat)
+        causes(chat)
