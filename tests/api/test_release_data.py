@@ -5,17 +5,20 @@ tests/processes/old_data.rs describes the archives, and compares their plain mes
 
 import contextlib
 import hashlib
+import itertools
 import json
+import re
 import subprocess
 import tempfile
 import time
 import unittest
+import zipfile
 from pathlib import Path
 
-from tests.harness.bots import connect
-from tests.harness.doors import join
+from tests.harness.bots import connect, events_of
+from tests.harness.doors import ask, join
 from tests.harness.machines import Machine, run
-from tests.harness.servers import ROOT, Client, Cluster, Server, until
+from tests.harness.servers import ENV, PROGRAM, ROOT, Client, Cluster, Server, until
 
 
 def covers(found, wanted):
@@ -27,13 +30,30 @@ def covers(found, wanted):
     return found == wanted
 
 
-def expect_new_numbers(found, wanted):
-    """The archive of 0.6.0 has two links. After an import, each must have the new number of its message."""
-    ids = {message["text"]: message["id"] for message in found}
-    for old, when in (484, "early"), (1625, "late"):
-        new = ids[f"@max\u200a power is out {when}"]
-        for message in wanted:
-            message["text"] = message["text"].replace(f"#racks/{old}", f"#racks/{new}")
+def with_targets(view, target_of):
+    """`view`, with the sender and the text of the linked message in place of the number in each link such as `/#racks/484`."""
+    if isinstance(view, dict):
+        return {name: with_targets(inner, target_of) for name, inner in view.items()}
+    if isinstance(view, list):
+        return [with_targets(inner, target_of) for inner in view]
+    if isinstance(view, str):
+        return re.sub(r"/#([\w-]+)/(\d+)", lambda link: f"/#{link[1]}/{target_of(link[1], int(link[2]))}", view)
+    return view
+
+
+def status_of(server, *key):
+    """The part `operation` of the status, or nothing while the server does not answer."""
+    done = run("status", "--format", "json", "--connect", server.address, *key, code=None)
+    return json.loads(done.stdout or "{}").get("operation", {})
+
+
+def first_messages(server, question, token):
+    """The first events of a stream that are messages."""
+    headers = {"Authorization": f"Bearer {token}"} | ({"Last-Event-ID": question["last"]} if "last" in question else {})
+    with contextlib.closing(connect(server)) as connection:
+        connection.request("GET", f"/api/v1/events?{question['events']}", headers=headers)
+        messages = ({"event": name, "data": data} for name, data, _ in events_of(connection.getresponse()) if name == "message")
+        return list(itertools.islice(messages, question["count"]))
 
 
 def emoji_at(server, name, token):
@@ -49,9 +69,14 @@ def emoji_at(server, name, token):
 def answer_to(server, question, token):
     if "emoji" in question:
         return emoji_at(server, question["as"], token)
+    if "events" in question:
+        return first_messages(server, question, question.get("token", token))
     if "ask" in question:
         with Client(server, question["as"], token, rooms=()) as client:
-            return client.ask(question["ask"]["type"], **question["ask"])["content"]
+            content = client.ask(question["ask"]["type"], **question["ask"])["content"]
+        if "first_events" in question:
+            del content["events"][question["first_events"] :]
+        return content
     with contextlib.closing(connect(server)) as connection:
         path = f"/api/{question['slack']}" if "slack" in question else f"/api/v1/{question['get']}"
         connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
@@ -102,17 +127,34 @@ class Sample(unittest.TestCase):
         subprocess.run(["tar", "-xzf", ROOT / f"tests/releases/data/{self.commit}-{kind}.tar.gz", "-C", folder], check=True)
         return folder, json.loads((folder / "expected.json").read_bytes())
 
-    def check(self, design):
-        folder, expected = self.unpack(design)
+    def unpack_machine(self, kind):
+        """A machine whose folder is the sample's `chat`, with its own path and port in the settings."""
+        folder, expected = self.unpack(kind)
+        machine = Machine(folder, 1)
+        (folder / "chat").rename(machine.folder)
+        # The id of a process on the computer that wrote the sample.
+        (machine.folder / "server.pid").unlink(missing_ok=True)
+        for settings in machine.folder.glob("*.json"):
+            for mark, value in [("$FOLDER/chat", machine.folder), ("$FOLDER", folder), ("$PORT", machine.port)]:
+                settings.write_text(settings.read_text().replace(mark, str(value)))
+        return self.enterContext(contextlib.closing(machine)), expected
+
+    def check_init(self, kind):
+        machine, expected = self.unpack_machine(kind)
+        run("init", "--dir", machine.folder)
+        self.compare(machine, expected, "--key-file", machine.key)
+
+    def check(self, kind):
+        folder, expected = self.unpack(kind)
         (folder / "data").rename(folder / "n1")
-        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=design)))
+        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=expected["design"])))
         self.compare(cluster.servers[0], expected)
 
     def compare(self, server, expected, *key):
         at = ["--connect", server.address, *key]
         until("it is ready", lambda: run("status", "--check", "ready", *at, code=None).returncode == 0)
         tokens = {it["name"]: it["tokens"][0] for it in expected["accounts"] if it.get("tokens")}
-        for question in (it for it in expected["questions"] if "events" not in it):
+        for question in expected["questions"]:
             # The search index is filled in the background.
             until(question["what"], lambda it=question: covers(answer_to(server, it, tokens[it["as"]]), it["answer"]))
         for hook in expected.get("webhooks", []):
@@ -139,9 +181,43 @@ class Sample(unittest.TestCase):
         for command in expected.get("commands", []):
             with Client(server, command["bot"], tokens[command["bot"]], rooms=(), accepts=["COMMAND"]) as bot:
                 self.run_command(server, command, tokens[command["as"]], bot)
-        for proven in expected.get("proven", []):
-            [password] = [account["password"] for account in expected["accounts"] if account["name"] == proven["name"]]
-            self.assertEqual(join(server, proven["email"], password), "in")
+        self.compare_bots(server, expected, tokens)
+        self.compare_addresses(server, expected)
+        if "operation" in expected:
+            until("the status is the stored one", lambda: covers(status_of(server, *key), expected["operation"]))
+
+    def compare_bots(self, server, expected, tokens):
+        for click in expected.get("clicks", []):
+            with Client(server, click["bot"], tokens[click["bot"]], rooms=(), accepts=["COMMAND"]) as bot:
+                self.click(server, click, tokens[click["as"]], bot)
+        for hook in expected.get("hook_mentions", []):
+            with contextlib.closing(connect(server)) as connection:
+                connection.request("POST", hook["path"], json.dumps({"text": f"@{hook['bare']} look", "link_names": 0}))
+                self.assertEqual(connection.getresponse().status, 200)
+            last = answer_to(server, {"get": f"rooms/{hook['room']}/messages"}, tokens[hook["as"]])["messages"][-1]
+            self.assertEqual([last["text"].split()[-1], last["mentions"]], ["look", hook["mentions"]])
+
+    def compare_addresses(self, server, expected):
+        """A confirmed address logs in, also while its replacement is not confirmed."""
+        passwords = {account["name"]: account.get("password") for account in expected["accounts"]}
+        for account in expected.get("proven", []) + expected.get("replaced", []):
+            login = {"password": passwords[account["name"]]}
+            welcome = ask(server, "CLIENT_JOIN", login, account["email"])
+            self.assertTrue(covers(welcome, {"authenticated": True, "user": account["name"]}), welcome)
+            if "new" in account:
+                self.assertNotEqual(join(server, account["new"], **login), "in")
+
+    def click(self, server, click, token, bot):
+        """A stored control must reach its bot with its value, unless an edit has removed the control."""
+        with Client(server, click["as"], token, rooms=[click["room"]], accepts=["COMMAND"]) as person:
+            content = {"kind": "click", **click["control"]}
+            person.send(json.dumps({"type": "COMMAND", "message_id": "click", "room_id": click["room"], "content": content}).encode() + b"\n")
+            if click.get("is_removed"):
+                self.assertEqual(next(answer for answer in map(json.loads, person.lines) if answer.get("message_id") == "click")["type"], "ERROR")
+                return
+            invoked = next(notice for notice in map(json.loads, bot.lines) if notice["type"] == "COMMAND")["content"]
+            self.assertEqual([invoked["control"]["id"], invoked["text"]], [content["id"], content["value"]])
+            bot.ask("COMMAND", content={"kind": "reply", "id": invoked["id"], "text": "done"})
 
     def run_command(self, server, command, token, bot):
         """Uses a stored slash command, which must reach its bot."""
@@ -153,14 +229,16 @@ class Sample(unittest.TestCase):
     def fire(self, server, timer, token):
         """Brings a stored timer forward."""
 
-        def count():
+        def fired():
             messages = answer_to(server, {"get": f"rooms/{timer['room']}/messages"}, token).get("messages", [])
-            return [message["text"] for message in messages].count(timer["text"])
+            return [message for message in messages if message["text"] == timer["text"]]
 
-        self.assertEqual(count(), 0)
+        self.assertEqual(fired(), [])
         with Client(server, timer["as"], token, rooms=()) as client:
             client.ask("TIMER", content={"kind": "change", "id": timer["id"], "at": time.time_ns() // 10**6})
-        self.assertEqual(until(f"{timer['id']} has fired", count), 1)
+        [message] = until(f"{timer['id']} has fired", fired)
+        if "quotes" in timer:
+            self.assertIn(timer["quotes"], message["quotation"])
 
 
 class Release3(Sample):
@@ -177,17 +255,13 @@ class Release4(Release3):
     commit = "f02c3316"
 
     def test_init_starts_its_folder(self):
-        folder, expected = self.unpack("raft-init")
-        machine = self.enterContext(contextlib.closing(Machine(folder, 1)))
-        settings = (folder / "chat").rename(machine.folder) / "settings.json"
-        for mark, value in [("$FOLDER/chat", machine.folder), ("$FOLDER", folder), ("$PORT", machine.port)]:
-            settings.write_text(settings.read_text().replace(mark, str(value)))
-        run("init", "--dir", machine.folder)
-        self.compare(machine, expected, "--key-file", machine.key)
+        self.check_init("raft-init")
 
     def test_an_automatic_backup_is_restored(self):
         folder, expected = self.unpack("raft-generation")
         machine = self.enterContext(contextlib.closing(Machine(folder, 1)))
+        if "oldest_reader" in expected:
+            self.assertIn(expected["oldest_reader"], run("backups", "list", folder / "backups", "--key-file", folder / "cluster.key").stdout.split())
         machine.set_up("init", "--restore", folder / "backups", "--key-file", folder / "cluster.key")
         self.compare(machine, expected, "--key-file", machine.key)
 
@@ -205,12 +279,19 @@ class Release4(Release3):
         folder, expected = self.unpack("raft-export")
         cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
         cluster.operate("import", "roundtable", folder / "chat.zip")
+        with zipfile.ZipFile(folder / "chat.zip") as archive:
+            messages = map(json.loads, archive.read("messages.jsonl").splitlines())
+            archived = {(message["room"], message["id"]): [message["by"], message.get("text")] for message in messages}
+        tokens = {name: cluster.operate("user", "token", name).stdout.strip() for name in {*expected["readers"], "bob"}}
+
+        def imported(room, number):
+            message = answer_to(cluster.servers[0], {"get": f"rooms/{room}/messages/{number}"}, tokens["bob"])
+            return [message.get("sender"), message.get("text")]
+
         for reader in expected["readers"]:
-            token = cluster.operate("user", "token", reader).stdout.strip()
-            for room, wanted in expected["view"][reader].items():
-                found = view_of(cluster.servers[0], reader, token, room)
-                if room == "racks" and isinstance(wanted, dict):
-                    expect_new_numbers(found["messages"], wanted["messages"])
+            for room, stored in expected["view"][reader].items():
+                found = with_targets(view_of(cluster.servers[0], reader, tokens[reader], room), imported)
+                wanted = with_targets(stored, lambda *link: archived[link])
                 self.assertTrue(covers(found, wanted), (reader, room, found, wanted))
 
 
@@ -227,3 +308,41 @@ class Release6(Release5):
         cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
         operation = json.loads(cluster.operate("status", "--format", "json").stdout)["operation"]
         self.assertTrue(covers(operation, expected["operation"]), operation)
+
+
+class Release7(Release6):
+    commit = "2de7ab6d"
+
+    def test_an_upgraded_folder_keeps_the_ages_of_tokens_and_webhooks(self):
+        self.check("raft-upgraded")
+
+    def test_a_recovered_machine_knows_its_original(self):
+        self.check_init("raft-recovered")
+
+    def test_run_starts_its_folder_and_undoes_no_setting(self):
+        machine, expected = self.unpack_machine("raft-run")
+        command = [PROGRAM, "run", "--dir", machine.folder, "--advertise", machine.address, *expected["flags"]]
+        quiet = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.DEVNULL)
+        self.addCleanup(self.enterContext(subprocess.Popen(command, env=ENV, **quiet)).kill)
+        self.compare(machine, expected, "--key-file", machine.key)
+
+    def test_a_survivors_data_folder_names_the_other_members(self):
+        machine, expected = self.unpack_machine("raft-survivor")
+        server = Server(expected["id"], "127.0.0.1", machine.folder)
+        server.flags = ["--design", "raft", "--key-file", machine.key]
+        server.start(data=machine.data)
+        self.addCleanup(server.kill)
+        unmet = until("it looks for members", lambda: status_of(server, "--key-file", machine.key).get("unmet_members"))
+        self.assertEqual(sorted(unmet), expected["others"])
+
+    def test_a_survivor_is_restored_or_recovered(self):
+        survivor, expected = self.unpack_machine("raft-survivor")
+        key = ["--key-file", survivor.key]
+        restored = self.enterContext(contextlib.closing(Machine(survivor.folder.parent, 2)))
+        restored.set_up("init", "--restore", survivor.data, *key)
+        self.compare(restored, expected, *key)
+        rows = map(json.loads, restored.operate("settings", "--format", "json").stdout.splitlines())
+        settings = {row["name"]: row["value"] for row in rows}
+        self.assertTrue(covers(settings, expected["flags_in_log"]), settings)
+        run("recover", "--dir", survivor.folder, "--yes")
+        self.compare(survivor, expected, *key)

@@ -240,6 +240,12 @@ fn the_folders_of_version_0_6_open_whole() {
     check_release("23a963bd");
 }
 
+#[test]
+#[cfg(feature = "tls")]
+fn the_folders_of_version_0_7_open_whole() {
+    check_release("2de7ab6d");
+}
+
 fn check_release(commit: &str) {
     for design in ["ring", "sequencer", "raft"] {
         Sample::unpack(&format!("{commit}-{design}")).check("data", &[]);
