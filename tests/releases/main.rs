@@ -23,3 +23,6 @@ mod dcf98994;
 #[cfg(feature = "mail")]
 #[path = "23a963bd.rs"]
 mod sixth;
+#[rustfmt::skip]
+#[path = "2de7ab6d.rs"]
+mod seventh;
