@@ -79,6 +79,24 @@ fn no_module_imports_one_that_imports_it() {
     assert!(imports.is_empty(), "these import each other: {imports:?}");
 }
 
+#[test]
+fn the_top_of_src_has_only_the_parts_and_the_program_uses_no_released_path_of_a_helper() {
+    let parts = "cli client compat config domain error gateway import lib main network search server storage system testing trace";
+    let entries = root().join("src").read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let top: BTreeSet<_> =
+        entries.map(|path| path.file_stem().unwrap().display().to_string()).collect();
+    assert_eq!(
+        top,
+        parts.split(' ').map(String::from).collect(),
+        "give a helper the home that uses it"
+    );
+    // The test for cycles cannot follow a released path.
+    let imported: BTreeSet<_> = imports().into_values().flatten().collect();
+    let released =
+        ["explain", "input", "logging", "open_files", "system_limits", "threads", "visible"];
+    assert!(!released.iter().any(|name| imported.contains(*name)), "{imported:?}");
+}
+
 /// The files below `src/server/` without tests: the path of each one's module, and its code without comments.
 fn server_code() -> Vec<(Vec<String>, String)> {
     let src = root().join("src");
