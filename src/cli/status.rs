@@ -454,6 +454,16 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
     }
 
     #[test]
+    fn the_version_says_whether_an_earlier_release_opens_the_data() {
+        let line = |data: &str| {
+            let (own, data_version) = (Some("0.7.0".into()), Some(data.into()));
+            version(&Operation { version: own, data_version, ..Operation::default() }).unwrap()
+        };
+        assert_eq!(line("0.6"), "0.7.0; the servers can still go back to 0.6");
+        assert_eq!(line("0.7"), "0.7.0; the servers cannot go back to an earlier version");
+    }
+
+    #[test]
     fn a_ring_of_one_is_just_its_server() {
         assert_eq!(ring(&["n1".into()]), "n1");
         assert_eq!(ring(&[]), "");

@@ -61,7 +61,7 @@ class Upgrades(MachineCase):
         began = time.time()
         quote(chat.servers[0], bot)
         status, version, [recorded_ms] = look()
-        self.assertEqual([status, version], ["cannot go back to an earlier version", "0.7"])
+        self.assertEqual([status, version], ["can still go back to 0.7", "0.7"])
         self.assertGreaterEqual(recorded_ms, int(began * 1000))
 
     def test_a_command_warns_once_if_it_is_older_than_the_servers(self):
