@@ -1,0 +1,54 @@
+"""Which files of web/ a server sends, and from where."""
+
+import shutil
+import urllib.error
+from unittest import mock
+
+from tests.harness.browser import DIRECT, Case
+from tests.harness.servers import ENV, ROOT
+
+
+def append(file, text):
+    file.write_text(file.read_text() + text)
+
+
+def fetched(url):
+    try:
+        with DIRECT.open(url) as answer:
+            return answer.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+class PageFiles(Case):
+    def serve(self, name):
+        """A copy of web/, and the address of a server whose ROUNDTABLE_PAGE_FOLDER is the folder `name` in that copy."""
+        web = shutil.copytree(ROOT / "web", self.folder() / "web")
+        with mock.patch.dict(ENV, ROUNDTABLE_PAGE_FOLDER=str(web / name)):
+            return web, self.cluster(["127.0.0.1"]).url()
+
+    def test_a_reload_shows_an_edit_and_a_new_script(self):
+        web, url = self.serve(".")
+        page = self.browser(url)
+        page.wait_until_installed()
+        (web / "chat/shell/added.js").write_text('export const added = "new";\n')
+        append(web / "chat/main.js", 'import { added } from "./shell/added.js";\nwindow.added = added;\n')
+        # The service worker answers from its copy if the server is slow.
+        page.until("the edit runs", lambda: page.reload() or page.js("return window.added") == "new")
+
+        append(web / "cluster/main.js", "window.edited = true;\n")
+        page.go(url + "cluster")
+        page.until("the edit runs", lambda: page.js("return window.edited"))
+        for path in ("README.md", "jsconfig.json", "package.json", "tests/session.test.js", "certificate/index.html"):
+            self.assertEqual(fetched(url + path), 404, path)
+
+    def test_the_variable_may_name_the_chat_alone(self):
+        web, url = self.serve("chat")
+        append(web / "chat/index.html", "<!-- edited -->")
+        self.assertIn("<!-- edited -->", fetched(url))
+        self.assertIn("cluster/servers", fetched(url + "cluster/main.js"))
+
+    def test_the_compiled_files_stand_in_for_a_folder_that_is_gone(self):
+        _, url = self.serve("gone")
+        self.assertIn('id="welcome"', fetched(url))
+        self.assertIn("entrance.open()", fetched(url + "chat/bundle.js"))
