@@ -32,6 +32,10 @@ ENTER, TAB, ESCAPE, UP = "\ue007", "\ue004", "\ue00c", "\ue013"
 SHIFT, CONTROL, ALT, RELEASE = "\ue008", "\ue009", "\ue00a", "\ue000"
 PASSWORD = "a long enough phrase"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+# Each of these looks takes one call of the driver. Calls are most of a test's time, and the page may change between two of them.
+VISIBLE_ELEMENT = "const first = document.querySelector(arguments[0]); return first?.checkVisibility() ? first : null"
+SHOWS_TEXT = """const all = [...document.querySelectorAll(arguments[0])];
+    return all[0]?.checkVisibility() === true && all.some((one) => one.textContent.includes(arguments[1]))"""
 
 
 def chromium_options(profile):
@@ -150,8 +154,8 @@ class Browser:
         return self.call("/goog/cdp/execute", {"cmd": command, "params": parameters})
 
     def element(self, selector):
-        self.wait_for(selector)
-        return "/element/" + next(iter(self.call("/element", {"using": "css selector", "value": selector}).values()))
+        found = self.until(f"{selector} shows", lambda: self.js(VISIBLE_ELEMENT, selector))
+        return "/element/" + next(iter(found.values()))
 
     def type(self, selector, keys):
         self.call(self.element(selector) + "/value", {"text": keys})
@@ -207,7 +211,7 @@ class Browser:
             raise AssertionError(f"{error}; the page shows {self.js('return document.body.innerText')!r}") from None
 
     def wait_for(self, selector, text=""):
-        self.until(f"{selector} shows {text!r}", lambda: self.shows(selector) and any(text in one for one in self.texts(selector)))
+        self.until(f"{selector} shows {text!r}", lambda: self.js(SHOWS_TEXT, selector, text))
 
     def new_tab(self, url):
         """Opens `url` in a new tab, and returns the former one."""
