@@ -114,7 +114,15 @@ impl PartialOrd for NodeId {
 
 impl Ord for NodeId {
     fn cmp(&self, other: &Self) -> Ordering {
-        natural_cmp(&self.0, &other.0)
+        // Each step compares many ids. Most differ only in a last digit, like `n1` and `n2`, which then decides alone.
+        match (self.0.as_bytes(), other.0.as_bytes()) {
+            ([stem @ .., last @ b'1'..=b'9'], [other_stem @ .., other_last @ b'1'..=b'9'])
+                if stem == other_stem =>
+            {
+                last.cmp(other_last)
+            }
+            _ => natural_cmp(&self.0, &other.0),
+        }
     }
 }
 
@@ -197,6 +205,10 @@ mod tests {
         fn natural_order_is_total(a in "[a-c0-2]{0,6}", b in "[a-c0-2]{0,6}", c in "[a-c0-2]{0,6}") {
             prop_assert_eq!(natural_cmp(&a, &b), natural_cmp(&b, &a).reverse());
             prop_assert_eq!(natural_cmp(&a, &b).is_eq(), a == b);
+            for (left, right) in [(&a, &b), (&format!("{c}{a}"), &format!("{c}{b}")), (&format!("{c}1"), &format!("{c}9"))] {
+                let order = NodeId(left.as_str().into()).cmp(&NodeId(right.as_str().into()));
+                prop_assert_eq!(order, natural_cmp(left, right));
+            }
             if natural_cmp(&a, &b).is_le() && natural_cmp(&b, &c).is_le() {
                 prop_assert!(natural_cmp(&a, &c).is_le());
             }

@@ -59,8 +59,8 @@ pub(super) struct TestCluster {
     pub(super) is_hashing_slow: bool,
     /// Changes the messages that the server n2 sends.
     pub(super) forged: Option<Forgery>,
-    /// The processor time of the longest step of any server.
-    pub(super) longest_step: Duration,
+    /// The processor time of the longest step of any server, while a test measures it.
+    pub(super) longest_step: Option<Duration>,
     /// Addresses where a stranger relays all messages to a server.
     pub(super) strangers: BTreeMap<String, NodeId>,
     /// Whether those strangers are routers, which change only the destination.
@@ -199,10 +199,11 @@ impl TestCluster {
         let before = self.rooms_of(id);
         let TestNode { node, log, net, .. } = self.nodes.get_mut(id).expect("a running server");
         let step = Step { now, wall_ms, cm: net, log, trace: None };
-        let began = processor_time();
+        let began = self.longest_step.map(|_| processor_time());
         let result = body(node, &step);
         node.settle(&step);
-        self.longest_step = self.longest_step.max(processor_time().saturating_sub(began));
+        let spent = began.map(|began| processor_time().saturating_sub(began));
+        self.longest_step = self.longest_step.max(spent);
         while node.has_more_to_do() {
             node.settle(&step);
         }
@@ -416,13 +417,34 @@ impl TestCluster {
 
     /// Checks the waiting passwords.
     fn hash_all(&mut self) {
-        let ids: Vec<NodeId> = self.nodes.keys().cloned().collect();
-        for id in ids {
-            while let Some(job) = self.nodes.get_mut(&id).unwrap().node.next_hash_job() {
-                let hashed = job.run(&[1; 16], &mut HashMemory::default());
-                self.step(&id, |node, step| node.hashed(hashed, step));
-            }
+        while let Some((id, job)) = self
+            .nodes
+            .iter_mut()
+            .find_map(|(id, server)| server.node.next_hash_job().map(|job| (id.clone(), job)))
+        {
+            let hashed = job.run(&[1; 16], &mut HashMemory::remembering());
+            self.step(&id, |node, step| node.hashed(hashed, step));
         }
+    }
+
+    /// Lets time pass until `leader` leads, and all servers accept clients and have applied the same entries.
+    #[cfg(test)]
+    pub(super) fn await_leader(&mut self, leader: &str) {
+        let deadline = self.elapsed + Duration::from_secs(8);
+        while !self.follows(leader) {
+            assert!(self.elapsed < deadline, "the servers do not follow {leader}");
+            self.advance(50);
+        }
+    }
+
+    #[cfg(test)]
+    fn follows(&self, leader: &str) -> bool {
+        let applied = |node: &ServerNode| node.log_engine().unwrap().storage.applied();
+        self.nodes.values().map(|server| &server.node).all(|node| {
+            node.is_ready()
+                && node.leader_id().is_some_and(|id| id.as_str() == leader)
+                && applied(node) == applied(self.node(leader))
+        })
     }
 
     /// Lets `ms` milliseconds pass, with all ticks.

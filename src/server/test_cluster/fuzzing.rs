@@ -81,7 +81,7 @@ pub fn cluster(data: &[u8]) {
     if !play.has_lied {
         play.assert_serves();
     }
-    let longest = play.cluster.longest_step;
+    let longest = play.cluster.longest_step.expect("the steps are measured");
     assert!(longest < STEP_MAX, "one step took {longest:?}");
 }
 
@@ -147,7 +147,7 @@ impl Play {
         cluster.join(&alice, "lobby", crate::domain::content::JoinRoom::default());
         let stranger = cluster.connect("n1");
         cluster.advance(100);
-        cluster.longest_step = Duration::ZERO;
+        cluster.longest_step = Some(Duration::ZERO);
         Self { cluster, alice, stranger, has_lied: false, lost }
     }
 

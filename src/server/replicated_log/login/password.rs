@@ -12,6 +12,9 @@
 //!
 //! Source: RFC 9106 (Argon2), the second recommendation scaled to 19 MiB as OWASP's cheat sheet does.
 
+#[cfg(any(test, fuzzing))]
+mod remembered;
+
 use std::fmt;
 use std::net::IpAddr;
 
@@ -30,11 +33,15 @@ pub type Random = [u8; 16];
 /// The memory for hashing passwords: 19 MiB once it was used, kept for the next hash. A new allocation each time
 /// would fragment the memory of the server.
 #[derive(Default)]
-pub struct HashMemory(Vec<Block>);
+pub struct HashMemory(Vec<Block>, #[cfg(any(test, fuzzing))] Option<&'static remembered::Hashes>);
 
 impl HashMemory {
     /// Hashes `password`; `None` if `params` or `salt` are invalid.
     fn hash(&mut self, password: &str, salt: &[u8], params: Params) -> Option<Output> {
+        #[cfg(any(test, fuzzing))]
+        if let Some(hashes) = self.1 {
+            return hashes.of(password, salt, params);
+        }
         self.0.resize(self.0.len().max(params.block_count()), Block::new());
         let blocks = &mut self.0[..params.block_count()];
         let mut hash = [0; Params::DEFAULT_OUTPUT_LEN];
