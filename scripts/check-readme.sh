@@ -1,12 +1,11 @@
 #!/bin/sh
-# Runs the commands of README.md in the order in which they stand there. The ports 7001 to 7003 and 7101 to 7103 must be free.
+# Runs the commands of README.md, and then those for the three designs in the manual. The ports 7001 to 7003 and 7101 to 7103 must be free.
 set -eu
 cd "$(dirname "$0")/.."
 
-commands=$(awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' README.md | sed 's/ *#.*//')
-# Those of the paragraph on the three designs.
-commands="$commands
-$(grep -o 'make cluster DESIGN=raft\|make client NAME=alice' README.md)"
+# The lines of the code blocks in the language $1, in the files that follow.
+blocks() { language=$1 && shift && awk -v fence='```'"$language" '$0 == fence { on = 1; next } /^```$/ { on = 0 } on' "$@"; }
+commands=$(blocks sh README.md docs/internals/README.md | sed 's/ *#.*//')
 log=$(mktemp) data=$(mktemp -d)
 cluster=
 stop() {
@@ -32,15 +31,30 @@ start() {
     done
 }
 
+# Hides what differs between two runs of `make chat`.
+generalise() { sed -E 's/(#invitation=admin:|kill -9 ).*/\1/; s/^n[123] /n /; s|logs in .*\. ctrl-c|logs in DATA. ctrl-c|'; }
+
+check_output_of_chat() {
+    sed -n '/^Open this link/,/kill -9/p' "$log" | generalise >"$data/printed"
+    blocks text README.md | generalise | diff - "$data/printed"
+}
+
 while IFS= read -r command; do
     echo "README: $command"
     case $command in
-    'make test' | 'make test-all' | 'make textbook-test') ;; # The caller of this script has run the tests.
+    'make test') ;; # The caller of this script has run the tests.
     'make install') make --dry-run install ;; # A release build takes too long.
-    'make textbook') start grep 'n3 leads n1 n2 n3' "$log" ;;
-    'make chat') command="$command DATA=$data" && start grep '#invitation=admin' "$log" ;;
+    'make textbook')
+        start grep 'n3 leads n1 n2 n3' "$log"
+        echo 'said in the textbook' | make textbook-client NAME=alice
+        ;;
+    'make chat')
+        command="$command DATA=$data"
+        start grep 'kill -9' "$log"
+        check_output_of_chat
+        ;;
     'make cluster'*) start target/debug/roundtable status --connect 127.0.0.1:7001 --check ready ;;
-    'make client'* | 'make textbook-client'*) echo "said by: $command" | sh -c "$command" ;;
+    'make client'*) echo "said by: $command" | sh -c "$command" ;;
     *) sh -c "$command" </dev/null ;;
     esac
 done <<END
