@@ -1,51 +1,63 @@
 # The tests and lints that every change has to pass.
 
-TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
+# Optimises the server and the laboratory, and records the time of each test.
+STAGE_CONFIG = --config=make/stages.toml
+TEST = cargo test --locked $(STAGE_CONFIG) --workspace --features roundtable/deadlock-detection
 # Always both packages: each alone would build the library with other features.
 RELEASE_TEST = cargo test --locked --release --package roundtable --package roundtable-lab
-# More features for `make test`. Without any, it links the library that `make build` has built.
+# More features and settings of cargo for `make test`. Without any, it links the library that `make build` has built.
 FEATURES =
-SERVER_TEST = cargo test --locked --no-fail-fast --features '$(FEATURES)'
+CONFIG =
+SERVER_TEST = cargo test --locked $(CONFIG) --no-fail-fast --features '$(FEATURES)'
 # The programs in tests/ that `make test` runs, and the others.
 QUICK_TESTS = golden class_diagram structure failover
 OTHER_TESTS = $(filter-out $(QUICK_TESTS),$(patsubst tests/%.rs,%,$(wildcard tests/*.rs)) $(patsubst tests/%/main.rs,%,$(wildcard tests/*/main.rs)))
 SLOW_UNITS = $$(grep '^[a-z]' tests/slow.txt)
 TEXTBOOKS_TEST = $(MAKE) --no-print-directory textbooks-test
-# How many tests of one stage run at once. Those of processes mostly wait, so two cores take more than two.
+# How many tests of one stage run at once. Some of them wait, so two cores take more than two.
 PROCESS_TESTS = 3
+UNIT_TESTS = $${RUST_TEST_THREADS:-$$(($$(getconf _NPROCESSORS_ONLN) + 1))}
+OPERATION_TESTS = 4
 # The stages of `make test-all`, of which STAGES_AT_ONCE run side by side. The long ones begin early, and stages that compute
 # alternate with stages that wait.
 SUITES_ALL = test course-test test-browser operation-test model-test workspace-test sites-test slow-unit-test test-api
 SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test bots-test replay-test push-test
 SUITES_ALL += textbook-copy-test deploy-quick-check web-test
 STAGES_AT_ONCE = 3
+# .ci/run skips these stages if they have passed with the same inputs. The course builds and runs nothing of src/ or lab/.
+COURSE_STAGES = course-test playground-test textbook-copy-test
+COURSE_INPUTS = course textbook docs/learn web/cluster tests/__init__.py tests/harness scripts make .ci Makefile LICENSE
+COURSE_INPUTS += Cargo.toml Cargo.lock lab/Cargo.toml rust-toolchain.toml rustfmt.toml clippy.toml
 # Makes a stage use the build of `make build-tests`. The tests of the textbooks are then a part of `make workspace-test`.
-SHARED_BUILD = BUILD=true FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true
+SHARED_BUILD = BUILD=true CONFIG=$(STAGE_CONFIG) FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true
 # With -m, Python finds tests.harness from this folder.
 PYTHON = python3 -B -m
-UNITTEST = $(PYTHON) unittest discover --verbose --start-directory
+UNITTEST = $(PYTHON) tests.harness.timed discover --verbose --start-directory
 BROWSER_TEST = $(UNITTEST) tests/browser
 OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
-.PHONY: web-test replay-test list-stages test-long slow-unit-test process-test workspace-test
+.PHONY: web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
 
 test: ### run the quick tests: units, golden scripts, textbooks, and a failover in each design
-	@$(SERVER_TEST) --lib $(QUICK_TESTS:%=--test %) -- --quiet --exact $$(printf ' --skip %s' $(SLOW_UNITS))
+	@$(SERVER_TEST) --lib $(QUICK_TESTS:%=--test %) -- --quiet --test-threads $(UNIT_TESTS) --exact $$(printf ' --skip %s' $(SLOW_UNITS))
 	@$(TEXTBOOKS_TEST)
 	@echo 'Passed. `make test-all` adds the slow unit tests, more processes, the laboratory, browsers and the course.'
 
 # A failed stage does not stop the later ones.
 test-all: build-tests ### run every test of CI; docs/reference/testing.md lists the tools for that
-	@printf '%s\n' $(SUITES_ALL) | xargs -P $(STAGES_AT_ONCE) -I % scripts/stage.sh % $(SHARED_BUILD)
+	@printf '%s\n' $(SUITES_ALL) | xargs -P $(STAGES_AT_ONCE) -I % scripts/stage.py % $(SHARED_BUILD)
 
 list-stages:
 	@echo $(SUITES_ALL)
+
+stage-inputs:
+	@echo $(if $(filter $(STAGE),$(COURSE_STAGES)),$(COURSE_INPUTS))
 
 test-long: build-tests textbook-raft-sim ## run further seeds of tests that CI runs with a few, before a release
 	SEEDS=20 $(TEST) --test simulation keeps_its_promises
@@ -96,7 +108,7 @@ mail-test: build ## e-mail to an SMTP server on loopback, also in a browser and 
 	$(UNITTEST) tests/mail
 
 operation-test: build ## test init, join, backups, the audit trail, and files in a bucket (weed, of conda-forge's seaweedfs)
-	$(OPERATION)
+	ls tests/operation/test_*.py | xargs -P $(OPERATION_TESTS) -n 1 $(PYTHON) tests.harness.timed --verbose
 
 acme-test: build ## order and renew certificates, in a network namespace without a way out (Debian's pebble and iproute2)
 	unshare --map-root-user --net --mount $(UNITTEST) tests/acme
