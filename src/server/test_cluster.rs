@@ -427,24 +427,28 @@ impl TestCluster {
         }
     }
 
-    /// Lets time pass until `leader` leads, and all servers accept clients and have applied the same entries.
+    /// Lets time pass until all servers accept clients, follow one leader, and have applied the same entries.
     #[cfg(test)]
-    pub(super) fn await_leader(&mut self, leader: &str) {
+    pub(super) fn await_leader(&mut self) {
         let deadline = self.elapsed + Duration::from_secs(8);
-        while !self.follows(leader) {
-            assert!(self.elapsed < deadline, "the servers do not follow {leader}");
+        while !self.has_leader() {
+            assert!(self.elapsed < deadline, "the servers agree on no leader");
             self.advance(50);
         }
     }
 
+    /// A leader of `sequencer` counts only if it has the highest id. Any other leader is about to hand over.
     #[cfg(test)]
-    fn follows(&self, leader: &str) -> bool {
-        let applied = |node: &ServerNode| node.log_engine().unwrap().storage.applied();
-        self.nodes.values().map(|server| &server.node).all(|node| {
-            node.is_ready()
-                && node.leader_id().is_some_and(|id| id.as_str() == leader)
-                && applied(node) == applied(self.node(leader))
-        })
+    fn has_leader(&self) -> bool {
+        let (highest_id, TestNode { node: highest, .. }) = self.nodes.last_key_value().unwrap();
+        let view = |node: &ServerNode| {
+            (node.leader_id(), node.log_engine().map(|log| log.storage.applied()))
+        };
+        let is_lasting =
+            |leader| highest.config.design != "sequencer".into() || leader == *highest_id;
+        let mut nodes = self.nodes.values().map(|server| &server.node);
+        highest.leader_id().is_some_and(is_lasting)
+            && nodes.all(|node| node.is_ready() && view(node) == view(highest))
     }
 
     /// Lets `ms` milliseconds pass, with all ticks.

@@ -24,7 +24,7 @@ fn cluster(design: &str, ids: &[&str]) -> TestCluster {
     for id in ids {
         cluster.start(NodeConfig { design: design.into(), ..keyed(id, ids, key(1)) });
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     for id in ids {
         assert_eq!(cluster.node(id).live_others().len(), ids.len() - 1, "the others of {id}");
         assert!(cluster.node(id).is_ready());

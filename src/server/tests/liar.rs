@@ -16,7 +16,7 @@ fn cluster_of(design: &str) -> TestCluster {
         config.design = design.into();
         cluster.start(config);
     }
-    cluster.advance(5000);
+    cluster.await_leader();
     cluster
 }
 

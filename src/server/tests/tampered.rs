@@ -13,7 +13,7 @@ pub(super) fn stopped(design: &str) -> (TestCluster, Vec<Message>) {
     for id in IDS {
         cluster.start(start(design, id, 1, 1));
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     say(&mut cluster, "n2", "ONE");
     let records = cluster.crash("n1");
     cluster.advance(3000);
@@ -215,7 +215,7 @@ fn two_starts_with_an_empty_folder_do_not_let_an_old_copy_pass() {
     for id in IDS {
         cluster.start(start(design, id, 1, 1));
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     let old = cluster.crash("n1");
     cluster.start_with_log(start(design, "n1", 2, 1), old.clone());
     cluster.advance(2000);

@@ -39,7 +39,7 @@ impl Team {
             (config.design, config.compact_after) = ("sequencer".into(), 20);
             cluster.start(config);
         }
-        cluster.await_leader("n3");
+        cluster.await_leader();
         cluster.manage("n1", &add_account("alice", "sesame", Role::Admin));
         ["bob", "carol"].into_iter().for_each(|name| cluster.account("n1", name, "sesame"));
         let users = IDS.map(|id| cluster.connect(id));

@@ -16,7 +16,7 @@ fn three() -> TestCluster {
         config.retain_rooms = vec!["attic=1h".parse().unwrap()];
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     cluster
 }
 

@@ -36,7 +36,7 @@ fn client_of_follower(design: &str, kind: Kind) -> (TestCluster, String, End) {
         config.design = design.into();
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     let leader = cluster.node("n1").leader_id().unwrap().to_string();
     let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
     let mut join = joining("alice");

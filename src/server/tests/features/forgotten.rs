@@ -16,7 +16,7 @@ fn servers(design: &str, ids: &[&str], retain: Retain, compact_after: u64) -> Te
         (config.retain, config.compact_after) = (retain, compact_after);
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     cluster
 }
 

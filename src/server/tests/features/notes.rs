@@ -314,7 +314,7 @@ fn a_server_that_loads_a_snapshot_follows_removals_and_new_names() {
         (config.design, config.compact_after) = ("sequencer".into(), 20);
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     let (mona, eve) = (cluster.member("n3", "mona", "lobby"), cluster.member("n1", "eve", "lobby"));
     let bob = cluster.member("n2", "bob", "lobby");
     let say_many = |cluster: &mut TestCluster, name: &str| {

@@ -87,7 +87,7 @@ fn a_server_that_loads_a_snapshot_knows_who_is_online() {
         (config.design, config.compact_after) = ("sequencer".into(), 20);
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     let alice = cluster.member("n1", "alice", "lobby");
     let bob = cluster.member("n2", "bob", "den");
     cluster.asleep.insert("n1".into());

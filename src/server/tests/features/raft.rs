@@ -14,7 +14,7 @@ fn three() -> (TestCluster, &'static str, [&'static str; 2]) {
         (config.design, config.seed) = ("raft".into(), seed);
         cluster.start(config);
     }
-    cluster.advance(4000);
+    cluster.await_leader();
     let leader = cluster.node("n1").leader_id().unwrap();
     let (leads, follows): (Vec<_>, Vec<_>) = IDS.into_iter().partition(|id| *id == leader.as_str());
     (cluster, leads[0], [follows[0], follows[1]])

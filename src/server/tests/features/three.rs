@@ -15,7 +15,7 @@ pub(super) fn three() -> TestCluster {
         config.design = "sequencer".into();
         cluster.start(config);
     }
-    cluster.await_leader("n3");
+    cluster.await_leader();
     cluster
 }
 
