@@ -18,11 +18,11 @@ TEXTBOOKS_TEST = $(MAKE) --no-print-directory textbooks-test
 PROCESS_TESTS = 3
 UNIT_TESTS = $${RUST_TEST_THREADS:-$$(($$(getconf _NPROCESSORS_ONLN) + 1))}
 OPERATION_TESTS = 4
-# The stages of `make test-all`, of which STAGES_AT_ONCE run side by side. The long ones begin early, and stages that compute
-# alternate with stages that wait.
-SUITES_ALL = test course-test test-browser operation-test model-test workspace-test sites-test slow-unit-test test-api
-SUITES_ALL += model-torture-test team-test process-test login-test regression-test acme-test mail-test playground-test bots-test replay-test push-test
-SUITES_ALL += textbook-copy-test deploy-quick-check web-test
+# The stages of `make test-all`, of which STAGES_AT_ONCE run side by side. Stages that are long or mostly wait come first, beside the lints.
+# Stages that only compute come last, so that no core is idle at the end.
+SUITES_ALL = test course-test test-browser model-torture-test operation-test sites-test workspace-test push-test acme-test bots-test
+SUITES_ALL += test-api mail-test login-test team-test playground-test process-test slow-unit-test model-test textbook-copy-test
+SUITES_ALL += replay-test regression-test deploy-quick-check web-test
 STAGES_AT_ONCE = 3
 # .ci/run skips these stages if they have passed with the same inputs. The course builds and runs nothing of src/ or lab/.
 COURSE_STAGES = course-test playground-test textbook-copy-test
