@@ -17,6 +17,8 @@ trap 'stop; rm -rf "$log" "$data"' EXIT
 # Starts $command in place of the last cluster, and waits until the arguments succeed. It builds first, which takes minutes on a slow machine.
 start() {
     stop
+    # Emptied here, so that the wait below cannot read the lines of the last cluster.
+    : >"$log"
     sh -c "exec $command" >"$log" 2>&1 </dev/null &
     cluster=$!
     tries=0
@@ -50,7 +52,7 @@ while IFS= read -r command; do
         ;;
     'make chat')
         command="$command DATA=$data"
-        start grep 'kill -9' "$log"
+        start grep 'survive without it: kill -9' "$log"
         check_output_of_chat
         ;;
     'make cluster'*) start target/debug/roundtable status --connect 127.0.0.1:7001 --check ready ;;
