@@ -6,10 +6,12 @@ use std::str::FromStr;
 use std::time::UNIX_EPOCH;
 use std::{env, thread};
 
+use log::warn;
+
 use crate::client::{ChatClient, ClientConfig, console};
 use crate::error::{Error, Result};
 use crate::server::{ServerConfig, ServerNode, SlowLink};
-use crate::threads;
+use crate::{terminal, threads};
 
 const USAGE: &str = "\
 usage: textbook server ID [OPTIONS]
@@ -26,6 +28,7 @@ options of a client:
   --room ROOM            the first room (default: lobby)
   --server ADDRESS:PORT  the first server (default: the room's host)
 
+Type quit to stop a server, and /quit to stop a client.
 RUST_LOG=debug also shows each probe of an election and each delivery.";
 
 #[derive(Debug)]
@@ -52,17 +55,33 @@ pub fn main() -> ExitCode {
 fn run(command: Command) -> Result<()> {
     match command {
         Command::Server(config, slow_link) => {
-            match slow_link {
-                Some(slow_link) => ServerNode::start_with(config, slow_link)?,
-                None => ServerNode::start(config)?,
+            if let Some(slow_link) = slow_link {
+                slow_link.install();
             }
-            // The process ends when its main thread does, so this one waits until ctrl-c.
-            loop {
-                thread::park();
-            }
+            serve(config)
         }
         Command::Client(config) => console::run(ChatClient::new(config)?),
         Command::Help => Ok(writeln!(std::io::stdout(), "{USAGE}")?),
+    }
+}
+
+/// Runs a node until the user types `quit`.
+fn serve(config: ServerConfig) -> Result<()> {
+    if terminal::is_background_job() {
+        ServerNode::start(config)?;
+    } else {
+        let node = ServerNode::start_with_handle(config)?;
+        for line in terminal::lines() {
+            match line.trim() {
+                "quit" | "/quit" => return node.stop(),
+                "" => {}
+                _ => warn!("a server knows only one command: quit"),
+            }
+        }
+    }
+    // Nobody can type here. The process would end with its main thread, so that thread waits for ever.
+    loop {
+        thread::park();
     }
 }
 

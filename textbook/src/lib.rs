@@ -13,8 +13,8 @@
 //! 3. [`server`]: four algorithms, and the node that runs them on threads.
 //! 4. [`client`]: the other end.
 //!
-//! `docs/learn/textbook.md` is the guided tour. The code between `LAB` and `END LAB` is what the
-//! labs ask you to write, so skip it if you want to do them first.
+//! `README.md` is the guide. The comments `LAB` and `END LAB` enclose code that you can delete and
+//! write yourself, as an exercise.
 
 pub mod cli;
 pub mod client;
@@ -22,4 +22,5 @@ pub mod domain;
 pub mod error;
 pub mod network;
 pub mod server;
+mod terminal;
 pub mod threads;

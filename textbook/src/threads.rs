@@ -1,7 +1,9 @@
-//! How threads start, and what happens when one panics.
+//! How threads start and end, and what happens when one panics.
 
 use std::thread::{self, JoinHandle};
 use std::{io, panic, process};
+
+use log::{info, warn};
 
 /// Starts a thread with a name, which the log and a debugger show.
 ///
@@ -10,6 +12,15 @@ use std::{io, panic, process};
 /// another thread.
 pub fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     thread::Builder::new().name(name.to_string()).spawn(work)
+}
+
+/// Waits until the thread's function has returned, or has panicked.
+pub(crate) fn join(handle: JoinHandle<()>) {
+    let name = handle.thread().name().unwrap_or_default().to_string();
+    match handle.join() {
+        Ok(()) => info!("joined {name}"),
+        Err(_) => warn!("{name} has panicked"),
+    }
 }
 
 /// Makes a panic in any thread end the whole process.

@@ -12,6 +12,7 @@
 mod chat_client;
 mod config;
 pub mod console;
+mod keyboard;
 
 pub use chat_client::ChatClient;
 pub use config::ClientConfig;

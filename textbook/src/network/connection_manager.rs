@@ -11,6 +11,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, TcpStream};
 use std::sync::Arc;
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender};
@@ -40,6 +41,7 @@ pub struct ConnectionManager {
     pub active_connections_server_to_client: BTreeMap<String, Arc<TCPConnection>>,
     /// The sending end of the queue. When it is dropped, the sender thread finishes and ends.
     queue: Sender<Outgoing>,
+    sender_thread: JoinHandle<()>,
 }
 
 impl ConnectionManager {
@@ -49,12 +51,19 @@ impl ConnectionManager {
     /// Starts the sender thread.
     pub fn new() -> Result<ConnectionManager> {
         let (queue, queued) = crossbeam_channel::unbounded();
-        threads::spawn("sender", move || write_queued(queued))?;
+        let sender_thread = threads::spawn("sender", move || write_queued(queued))?;
         Ok(ConnectionManager {
             active_connections_peer_to_peer: BTreeMap::new(),
             active_connections_server_to_client: BTreeMap::new(),
             queue,
+            sender_thread,
         })
+    }
+
+    /// Closes the queue, and waits until the sender thread has emptied it and ended.
+    pub(crate) fn stop(self) {
+        drop(self.queue);
+        threads::join(self.sender_thread);
     }
 
     /// Opens a connection. This blocks, so it takes no `self`: the caller needs no lock for it.

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crossbeam_channel::{Receiver, Sender, bounded, select, tick};
+use crossbeam_channel::{Receiver, Sender, bounded, select_biased, tick};
 use log::{info, trace, warn};
 
 use super::{ServerNode, ServerState, SharedNode};
@@ -43,13 +43,14 @@ impl ElectionQueue {
     }
 }
 
-/// The thread's loop. `select!` waits until either channel has something.
+/// The thread's loop. `select_biased!` waits until one of the channels is ready, and prefers the first.
 pub(super) fn run(node: &SharedNode, events: Receiver<ElectionEvent>) {
-    let retry = tick(RETRY_INTERVAL);
+    let (stop, retry) = (node.lock().threads.stop.clone(), tick(RETRY_INTERVAL));
     loop {
-        select! {
-            recv(events) -> event => handle(&mut node.lock(), event.expect("the node owns the queue")),
+        select_biased! {
+            recv(stop) -> _ => return,
             recv(retry) -> _ => campaign(&mut node.lock()),
+            recv(events) -> event => handle(&mut node.lock(), event.expect("the node owns the queue")),
         }
     }
 }

@@ -25,6 +25,7 @@ mod reader_thread;
 mod ring_neighbor;
 mod server_node;
 mod server_state;
+mod shutdown;
 mod slow_link;
 
 pub use causal_multicast_handler::CausalMulticastHandler;
@@ -36,4 +37,5 @@ pub use metadata_store::MetadataStore;
 pub use ring_neighbor::{RingNeighbor, RingPosition};
 pub use server_node::{ServerNode, SharedNode};
 pub use server_state::ServerState;
+pub use shutdown::RunningNode;
 pub(crate) use slow_link::SlowLink;

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use log::{info, warn};
 
-use super::{ServerNode, SharedNode};
+use super::{ServerNode, SharedNode, slow_link};
 use crate::domain::{Message, MessageType, NodeType};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, TCPConnection};
@@ -39,7 +39,7 @@ fn serve(node: &SharedNode, conn: &Arc<TCPConnection>) -> Result<()> {
 
     let id = &hello.sender_id;
     let node_type = admit(&mut node.lock(), &hello, conn)?;
-    let end = ConnectionManager::listen_to_connection(conn, |msg| {
+    let handle = |msg| {
         let mut node = node.lock();
         if let Err(error) = node.process_message(msg, id, node_type, Instant::now()) {
             warn!("refusing a message of {id}: {error}");
@@ -48,7 +48,9 @@ fn serve(node: &SharedNode, conn: &Arc<TCPConnection>) -> Result<()> {
                 node.connection_manager.send(conn, &Message::error(&node.server_id, &error));
             }
         }
-    });
+    };
+    // This returns when the connection ends. Without `--delay`, `wrap` changes nothing.
+    let end = ConnectionManager::listen_to_connection(conn, slow_link::wrap(id, handle));
     forget(&mut node.lock(), id, node_type);
     end
 }

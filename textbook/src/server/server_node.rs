@@ -14,6 +14,8 @@
 //!
 //! * `node: &SharedNode`: without the lock. It may block.
 //! * `&self` or `&mut self`: under the lock. It waits for no other thread or process.
+//!
+//! `shutdown.rs` shows how the threads end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -22,18 +24,18 @@ use std::sync::Arc;
 use std::time::Instant;
 use std::{io, thread};
 
-use crossbeam_channel::tick;
+use crossbeam_channel::Receiver;
 use log::{debug, info, trace, warn};
 use parking_lot::Mutex;
 
 use super::election_thread::{self, ElectionEvent, ElectionQueue};
+use super::shutdown::{BlocksIn, Threads, ticks};
 use super::{CausalMulticastHandler, ElectionModule, FailureDetector, MetadataStore};
-use super::{RingNeighbor, RingPosition, ServerConfig, ServerState, SlowLink, reader_thread};
+use super::{RingNeighbor, RingPosition, RunningNode, ServerConfig, ServerState, reader_thread};
 use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType};
 use crate::domain::{NodeType, Room, ServerInfo, names};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, Transport, UDPHandler};
-use crate::threads;
 
 /// The most rooms. Their list must fit one datagram.
 const ROOMS_MAX: usize = 32;
@@ -82,68 +84,82 @@ pub struct ServerNode {
     election_queue: ElectionQueue,
     /// The servers to which this one has opened a connection, whether or not they have answered.
     dialed: BTreeSet<String>,
-    slow_link: SlowLink,
+    pub(super) threads: Threads,
 }
 
 // The threads. These functions run without the lock.
 impl ServerNode {
-    /// Opens the sockets and starts the threads, which run until the process ends.
+    /// Starts a node that runs until the process ends.
     pub fn start(config: ServerConfig) -> Result<()> {
-        Self::start_with(config, SlowLink::default())
+        Self::start_with_handle(config).map(drop)
     }
 
-    pub(crate) fn start_with(config: ServerConfig, slow_link: SlowLink) -> Result<()> {
+    /// Opens the sockets and starts the threads. Returns the handle that stops them again.
+    pub fn start_with_handle(config: ServerConfig) -> Result<RunningNode> {
         let addr = SocketAddr::from((config.ip, config.port));
         let listener = TcpListener::bind(addr)
             .map_err(|error| io::Error::other(format!("cannot listen on {addr}: {error}")))?;
         let addr = listener.local_addr()?;
         let (election_queue, events) = ElectionQueue::new();
-        let node = ServerNode { slow_link, ..Self::new(&config, addr.port(), election_queue)? };
-        let node = Arc::new(Mutex::new(node));
+        let node = Arc::new(Mutex::new(Self::new(&config, addr.port(), election_queue)?));
         info!("{} listens on {addr}", config.server_id);
+        match Self::start_threads(&node, listener, events) {
+            Ok(()) => Ok(RunningNode(node)),
+            // Half a node must not stay behind.
+            Err(error) => RunningNode(node).stop().and(Err(error)),
+        }
+    }
 
-        Self::spawn(&node, "udp-listener", Self::listen_for_discovery)?;
-        Self::spawn(&node, "tcp-accept", move |node| Self::run(node, listener))?;
-        Self::spawn(&node, "election", move |node| election_thread::run(node, events))?;
-        Self::start_failure_detection(&node)
+    fn start_threads(
+        node: &SharedNode,
+        listener: TcpListener,
+        events: Receiver<ElectionEvent>,
+    ) -> Result<()> {
+        let recv_from = BlocksIn::RecvFrom(Arc::clone(&node.lock().udp_handler));
+        Self::spawn(node, "udp-listener", recv_from, Self::listen_for_discovery)?;
+        let accept = BlocksIn::Accept(listener.try_clone()?);
+        Self::spawn(node, "tcp-accept", accept, move |node| Self::run(node, listener))?;
+        Self::spawn(node, "election", BlocksIn::Select, |node| election_thread::run(node, events))?;
+        Self::start_failure_detection(node)
     }
 
     /// Starts a thread that is one more owner of the node: `Arc::clone` copies only the pointer.
+    /// `blocks_in` says how a stop can wake the thread.
     fn spawn(
         node: &SharedNode,
         name: &str,
+        blocks_in: BlocksIn,
         work: impl FnOnce(&SharedNode) + Send + 'static,
     ) -> Result<()> {
-        let node = Arc::clone(node);
-        threads::spawn(name, move || work(&node))?;
-        Ok(())
+        let shared = Arc::clone(node);
+        node.lock().threads.spawn(name, blocks_in, move || work(&shared))
     }
 
-    /// Starts the heartbeat monitor and the timeout checker. `tick` is a channel of instants.
+    /// Starts the heartbeat monitor and the timeout checker. Their loops end when the node stops.
     pub fn start_failure_detection(node: &SharedNode) -> Result<()> {
-        Self::spawn(node, "heartbeat-monitor", |node| {
-            for _ in tick(FailureDetector::HEARTBEAT_INTERVAL) {
+        Self::spawn(node, "heartbeat-monitor", BlocksIn::Select, |node| {
+            for _ in ticks(node, FailureDetector::HEARTBEAT_INTERVAL) {
                 // `lock` returns a guard, which unlocks when it is dropped: here, at the semicolon.
                 node.lock().beat();
             }
         })?;
-        Self::spawn(node, "timeout-checker", |node| {
-            for now in tick(FailureDetector::HEARTBEAT_INTERVAL) {
+        Self::spawn(node, "timeout-checker", BlocksIn::Select, |node| {
+            for now in ticks(node, FailureDetector::HEARTBEAT_INTERVAL) {
                 // `&mut *` reaches through the guard, so that two fields can be borrowed at once.
                 let node = &mut *node.lock();
                 node.failure_detector.check_timeouts(&node.connection_manager, now);
-                while let Some(msg) = node.slow_link.pop(now) {
-                    node.handle_chat(msg).unwrap_or_else(|error| warn!("{error}"));
-                }
             }
         })
     }
 
-    /// Accepts connections for ever.
+    /// Accepts connections until the node stops.
     #[expect(clippy::disallowed_methods, reason = "a thread may sleep, an algorithm may not")]
     pub fn run(node: &SharedNode, listener: TcpListener) {
         loop {
             let accepted = listener.accept().map_err(Error::Io);
+            if node.lock().threads.is_stopping() {
+                return;
+            }
             let joined = accepted.and_then(|(sock, addr)| Self::handle_join(node, sock, addr));
             if let Err(error) = joined {
                 warn!("cannot accept a connection: {error}");
@@ -157,12 +173,16 @@ impl ServerNode {
     pub fn handle_join(node: &SharedNode, sock: TcpStream, addr: SocketAddr) -> Result<()> {
         debug!("connection from {addr}");
         let conn = ConnectionManager::wrap_socket(sock)?;
-        Self::spawn(node, "reader", move |node| reader_thread::run(node, &conn))
+        let read = BlocksIn::Read(Arc::downgrade(&conn));
+        Self::spawn(node, "reader", read, move |node| reader_thread::run(node, &conn))
     }
 
     fn listen_for_discovery(node: &SharedNode) {
         let udp_handler = Arc::clone(&node.lock().udp_handler);
-        let listening = udp_handler.listen::<()>(|msg, addr| {
+        let listening = udp_handler.listen(|msg, addr| {
+            if node.lock().threads.is_stopping() {
+                return ControlFlow::Break(());
+            }
             if let Err(error) = Self::handle_udp_message(node, &msg, addr) {
                 warn!("discovery by {}: {error}", msg.sender_id);
             }
@@ -196,12 +216,13 @@ impl ServerNode {
             let conn = ConnectionManager::connect_to(&server.ip_address, server.port)?;
             conn.send(&hello)?;
             // More datagrams of that server may be waiting, and must not each open a connection.
-            let (id, mut locked) = (server.server_id.clone(), node.lock());
-            Self::spawn(node, "reader", move |node| {
+            node.lock().dialed.insert(server.server_id.clone());
+            let (id, read) = (server.server_id.clone(), BlocksIn::Read(Arc::downgrade(&conn)));
+            let spawned = Self::spawn(node, "reader", read, move |node| {
                 reader_thread::run(node, &conn);
                 node.lock().dialed.remove(&id);
-            })?;
-            locked.dialed.insert(server.server_id);
+            });
+            spawned.inspect_err(|_| _ = node.lock().dialed.remove(&server.server_id))?;
         }
         Ok(())
     }
@@ -236,7 +257,7 @@ impl ServerNode {
             discovery_port: config.discovery_port,
             election_queue: queue,
             dialed: BTreeSet::new(),
-            slow_link: SlowLink::default(),
+            threads: Threads::new(),
         };
         node.servers.insert(id.clone(), node.info());
         Ok(node)
@@ -329,9 +350,6 @@ impl ServerNode {
         use NodeType::{Client, Server};
         trace!("handles {:?} of {from}", msg.message_type);
         match (node_type, msg.message_type) {
-            (Server, MessageType::Chat) if from == self.slow_link.from => {
-                self.slow_link.push(msg, now);
-            }
             (Server, MessageType::Chat) => self.handle_chat(msg)?,
             // Only a CHAT is ever forwarded. All other messages come from their author.
             _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),

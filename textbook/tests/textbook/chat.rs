@@ -2,6 +2,7 @@
 
 use std::io::Write;
 use std::net::{TcpStream, UdpSocket};
+use std::time::{Duration, Instant};
 
 use textbook::domain::{Message, MessageType};
 use textbook::network::{TCPConnection, UDPHandler};
@@ -174,4 +175,33 @@ fn a_student_can_delay_a_link_and_see_a_reply_held_back() {
     bob.sees("alice: Lunch?");
     bob.say("Yes!");
     cluster.server("n1").process.sees("n1 holds back");
+}
+
+#[test]
+fn a_delayed_message_arrives_in_the_end() {
+    let mut cluster = Cluster::start(&["n2"]);
+    let mut alice = cluster.client("alice", None);
+    cluster.start_server_with("n1", "--delay n2:1");
+    let mut bob = cluster.client("bob", Some("n1"));
+    let start = Instant::now();
+    alice.say("Lunch?");
+    bob.sees("alice: Lunch?");
+    assert!(start.elapsed() >= Duration::from_secs(1));
+}
+
+#[test]
+fn quit_stops_a_server_and_the_end_of_its_input_does_not() {
+    let mut cluster = Cluster::start(&["n1", "n2"]);
+    cluster.server("n1").process.close_input();
+    let mut alice = cluster.client("alice", None);
+    let n2 = &mut cluster.server("n2").process;
+    n2.say(b"exit\xff");
+    n2.sees("only one command: quit");
+    n2.say(" quit\r");
+    n2.sees("n2 has stopped");
+    assert!(n2.ends_by_itself());
+    cluster.kill("n2");
+    alice.sees("you are in lobby, on n1");
+    alice.say("Still there?");
+    alice.sees("alice: Still there?");
 }

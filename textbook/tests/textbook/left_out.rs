@@ -1,6 +1,4 @@
 //! What the textbook does not promise. Each test passes by showing a failure that a real server must prevent.
-//!
-//! `docs/learn/textbook-to-server.md` has the rule that prevents each.
 
 use std::net::TcpListener;
 use std::time::Instant;

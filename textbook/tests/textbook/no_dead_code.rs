@@ -15,10 +15,11 @@ mod textbook {
     pub mod error;
     pub mod network;
     pub mod server;
+    pub mod terminal;
     pub mod threads;
 }
 
-use textbook::{cli, client, domain, error, network, server, threads};
+use textbook::{cli, client, domain, error, network, server, terminal, threads};
 
 fn main() -> std::process::ExitCode {
     cli::main()

@@ -62,7 +62,7 @@ impl Inside {
             [leader, "leads", ..] => self.leader = Some(leader.into()),
             _ => {}
         }
-        // These two threads never lock the node. Errors aside, the others log only under the lock.
+        // These two threads log without the lock. Errors aside, the others log only under the lock.
         self.locked = !["sender", "tcp-accept"].contains(&line.thread.as_str());
         self.thread = match self.peers.get(&line.thread_id) {
             Some(peer) => format!("{} {peer}", line.thread),

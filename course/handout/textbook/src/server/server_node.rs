@@ -1,6 +1,6 @@
 //! The server's threads are the first project, so the handout has them only compiled.
 
-use super::{ServerConfig, SlowLink};
+use super::ServerConfig;
 use crate::error::{Error, Result};
 
 /// Takes the place of the server.
@@ -16,7 +16,11 @@ impl ServerNode {
         Err(Error::Invalid(format!("this server is the first project: {remedy}")))
     }
 
-    pub(crate) fn start_with(config: ServerConfig, _: SlowLink) -> Result<()> {
-        Self::start(config)
+    pub(crate) fn start_with_handle(config: ServerConfig) -> Result<ServerNode> {
+        Self::start(config).map(|()| ServerNode)
+    }
+
+    pub(crate) fn stop(self) -> Result<()> {
+        Ok(())
     }
 }
