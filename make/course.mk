@@ -19,6 +19,7 @@ COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test textbooks-test labs-check textbook-raft-sim handout-check
+.PHONY: textbook-lock
 .PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test playground-sim textbook-copy-test
 
 ##@ For students
@@ -88,8 +89,12 @@ playground-sim: ## check 1,000 random runs of the playground's Raft with all rul
 textbooks-test: ## run the tests of all four small programs, and of the labs' grader
 	cargo test --locked --package 'textbook*'
 
-textbook-copy-test: ## copy textbook/ out of the repository, and run its tests and its three nodes there
+textbook-copy-test: ## copy textbook/ out of the repository, and run its tests, its lints and its three nodes there
 	$(PYTHON) unittest --verbose course/tests/textbook_copy.py
+
+textbook-lock: ## write textbook/Cargo.lock, which only a copy of that folder uses, from the workspace's versions
+	@copy=$$(mktemp -d) && trap 'rm -rf "$$copy"' EXIT && cp -R textbook/Cargo.toml textbook/src textbook/tests Cargo.lock "$$copy" && \
+	  cargo update --quiet --workspace --manifest-path "$$copy/Cargo.toml" && cp "$$copy/Cargo.lock" textbook
 
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
 	@$(COURSE) check $(call quote,$(LAB))

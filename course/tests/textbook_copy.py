@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 
@@ -17,15 +18,19 @@ TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "textbook-copy"
 ENV = {**os.environ, "CARGO_TARGET_DIR": str(TARGET), "CARGO_PROFILE_DEV_DEBUG": "false", "MAKEFLAGS": "", "RUST_LOG": "info"}
 
 
+def versions(folder):
+    packages = tomllib.loads((folder / "Cargo.lock").read_text())["package"]
+    return {(package["name"], package["version"]) for package in packages}
+
+
 class Copy(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         # The files get new times, so that cargo does not reuse programs that contain the path of an earlier copy.
         cls.copy = shutil.copytree(ROOT / "textbook", cls.folder / "chat", ignore=shutil.ignore_patterns("target"), copy_function=shutil.copy)
-        # These only pin versions, so that a new release of Rust or of a package cannot fail the test.
-        for file in ("Cargo.lock", "rust-toolchain.toml"):
-            shutil.copy(ROOT / file, cls.copy)
+        # This only pins the version, so that a new release of Rust cannot fail the test.
+        shutil.copy(ROOT / "rust-toolchain.toml", cls.copy)
         subprocess.run(["cargo", "build", "--quiet"], cwd=cls.copy, env=ENV, check=True)
 
     def setUp(self):
@@ -54,6 +59,22 @@ class Copy(unittest.TestCase):
 
     def test_its_tests_pass(self):
         subprocess.run(["make", "test"], cwd=self.copy, env=ENV, check=True)
+
+    def test_it_passes_rustfmt_and_clippy(self):
+        subprocess.run(["cargo", "fmt", "--check"], cwd=self.copy, env=ENV, check=True)
+        subprocess.run(["cargo", "clippy", "--quiet", "--all-targets", "--", "-D", "warnings"], cwd=self.copy, env=ENV, check=True)
+
+    def test_it_has_the_licence_the_format_and_the_versions_of_the_repository(self):
+        for file in ("LICENSE", "rustfmt.toml"):
+            self.assertEqual((self.copy / file).read_text(), (ROOT / file).read_text())
+        # The build has brought the copy's lock file up to date.
+        self.assertEqual(versions(ROOT / "textbook"), versions(self.copy) & versions(ROOT), "run `make textbook-lock`")
+
+    def test_it_names_no_file_that_it_lacks(self):
+        files = [path for path in self.copy.rglob("*") if path.is_file()]
+        for file in files:
+            for name in re.findall(r"\w[\w/-]*\.(?:md|rs|svg|toml|sh)\b", file.read_text()):
+                self.assertTrue(any(path.match(name) for path in files), f"{file.name} names {name}")
 
     def test_three_single_nodes_elect_a_leader(self):
         for target in ("node1", "node2", "node3"):
