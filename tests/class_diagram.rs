@@ -33,8 +33,8 @@ const PAGE: &str = include_str!("../docs/internals/class-diagram.md");
 
 /// The source of the diagram, in the language of Mermaid.
 fn diagram() -> &'static str {
-    let readme = include_str!("../textbook/README.md");
-    readme.split_once("```mermaid").unwrap().1.split_once("```").unwrap().0
+    let page = include_str!("../textbook/class-diagram.md");
+    page.split_once("```mermaid").unwrap().1.split_once("```").unwrap().0
 }
 
 /// Each class of the diagram with its members: `send()` for a method, `socket` for a field.

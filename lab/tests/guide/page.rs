@@ -32,6 +32,7 @@ pub(crate) fn manual() -> Vec<Page> {
         "SECURITY.md",
         "deploy/README.md",
         "textbook/README.md",
+        "textbook/class-diagram.md",
         "web/README.md",
     ];
     let others = others.map(PathBuf::from);

@@ -22,7 +22,7 @@ fn as_drawn(member: &str) -> String {
 
 #[test]
 fn the_picture_has_each_class_member_and_relation() {
-    let (picture, page) = (read(PICTURE), read("textbook/README.md"));
+    let (picture, page) = (read(PICTURE), read("textbook/class-diagram.md"));
     let diagram = between(&page, "```mermaid", "```");
     let classes: Vec<&str> = diagram.split(" class ").skip(1).collect();
     assert_eq!(classes.len(), 14);

@@ -3,10 +3,12 @@
 use crate::page::{Page, assert_none, read};
 
 #[test]
-fn no_link_of_its_readme_leaves_the_folder() {
-    let page = Page::new("textbook/README.md", &read("textbook/README.md"));
-    let targets = page.links.iter().map(|link| link.target.clone());
-    assert_none(targets.filter(|target| !page.follow(target).starts_with("textbook")));
+fn no_link_of_its_pages_leaves_the_folder() {
+    for path in ["textbook/README.md", "textbook/class-diagram.md"] {
+        let page = Page::new(path, &read(path));
+        let targets = page.links.iter().map(|link| link.target.clone());
+        assert_none(targets.filter(|target| !page.follow(target).starts_with("textbook")));
+    }
 }
 
 /// The lines of a manifest's tables whose names begin with `prefix`, without that prefix and without comments.

@@ -14,10 +14,10 @@ const OTHER_TYPES: [(&str, &str); 5] = [
     ("Node", "RingPosition"),
 ];
 
-const README: &str = include_str!("../../README.md");
+const PAGE: &str = include_str!("../../class-diagram.md");
 
 fn diagram() -> String {
-    let page = README.replace('\r', "");
+    let page = PAGE.replace('\r', "");
     page.split("```mermaid").nth(1).unwrap().split("```").next().unwrap().to_string()
 }
 
@@ -173,10 +173,10 @@ fn each_class_has_a_file_with_all_its_members() {
 }
 
 #[test]
-fn the_readme_shows_the_rust_of_each_member() {
+fn the_page_shows_the_rust_of_each_member() {
     let without_layout = |code: &str| code.replace([' ', '\n', ','], "");
     for (class, members) in classes() {
-        let (_, table) = README.split_once(&format!("| **{class}** |")).expect(&class);
+        let (_, table) = PAGE.split_once(&format!("| **{class}** |")).expect(&class);
         let mut rows = table.lines().skip(1).take_while(|row| row.starts_with("| `"));
         for member in members.iter().filter(|member| *member != "<<enumeration>>") {
             let cells: Vec<_> = rows.next().expect(member).split('`').collect();
