@@ -54,19 +54,17 @@ pub fn main() -> ExitCode {
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::Server(config, slow_link) => {
-            if let Some(slow_link) = slow_link {
-                slow_link.install();
-            }
-            serve(config)
-        }
+        Command::Server(config, slow_link) => serve(config, slow_link),
         Command::Client(config) => console::run(ChatClient::new(config)?),
         Command::Help => Ok(writeln!(std::io::stdout(), "{USAGE}")?),
     }
 }
 
 /// Runs a node until the user types `quit`.
-fn serve(config: ServerConfig) -> Result<()> {
+fn serve(config: ServerConfig, slow_link: Option<SlowLink>) -> Result<()> {
+    if let Some(slow_link) = slow_link {
+        slow_link.install();
+    }
     if terminal::is_background_job() {
         ServerNode::start(config)?;
     } else {

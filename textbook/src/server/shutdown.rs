@@ -17,13 +17,16 @@ use std::time::{Duration, Instant};
 use std::{iter, mem};
 
 use crossbeam_channel::{Receiver, Sender, bounded, select_biased, tick};
-use log::info;
+use log::{info, warn};
 
 use super::SharedNode;
 use crate::domain::{Message, MessageType};
 use crate::error::Result;
 use crate::network::{TCPConnection, UDPHandler};
 use crate::threads;
+
+/// How long a node may take to connect to itself.
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The handle that stops a node. If it is dropped instead, the node runs until the process ends.
 #[must_use = "without its handle, a node cannot be stopped"]
@@ -83,7 +86,11 @@ impl Thread {
             }
             // `std` cannot interrupt `accept`. So give it what it waits for: a connection.
             BlocksIn::Accept(listener) => {
-                TcpStream::connect_timeout(&listener.local_addr()?, Duration::from_secs(5))?;
+                let connected = TcpStream::connect_timeout(&listener.local_addr()?, TIMEOUT);
+                // If too many other connections wait, ours fails, but one of those wakes the thread.
+                if !self.handle.is_finished() {
+                    connected.inspect_err(|_| warn!("cannot wake tcp-accept"))?;
+                }
             }
             // Likewise a datagram. That can be lost, even on one machine, so repeat it.
             BlocksIn::RecvFrom(udp) => {
@@ -163,6 +170,16 @@ mod tests {
         assert!(threads.signal_stop().is_empty() && threads.stop.recv().is_err());
         threads.spawn("late", BlocksIn::Select, || {}).unwrap();
         assert!(threads.started.is_empty());
+    }
+
+    #[test]
+    fn a_full_backlog_does_not_fail_the_stop() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let addr = listener.local_addr().unwrap();
+        let connect = || TcpStream::connect_timeout(&addr, Duration::from_millis(100)).ok();
+        let _waiting: Vec<_> = iter::from_fn(connect).take(200).collect();
+        let handle = threads::spawn("tcp-accept", || {}).unwrap();
+        Thread { handle, blocks_in: BlocksIn::Accept(listener) }.wake().unwrap();
     }
 
     #[test]

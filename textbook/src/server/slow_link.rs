@@ -34,9 +34,9 @@ pub(super) fn wrap(from: &str, mut handle: impl FnMut(Message)) -> impl FnMut(Me
     let link = SLOW_LINK.get().filter(|link| link.from == from);
     let mut in_flight = InFlight::default();
     move |msg| {
-        let now = Instant::now();
+        let (now, is_chat) = (Instant::now(), msg.message_type == MessageType::Chat);
         match link {
-            Some(link) if msg.message_type == MessageType::Chat => in_flight.push(msg, link, now),
+            Some(link) if is_chat => in_flight.0.push_back((now + link.delay, msg)),
             _ => handle(msg),
         }
         // No timer is needed: a heartbeat brings us here twice a second.
@@ -51,10 +51,6 @@ pub(super) fn wrap(from: &str, mut handle: impl FnMut(Message)) -> impl FnMut(Me
 struct InFlight(VecDeque<(Instant, Message)>);
 
 impl InFlight {
-    fn push(&mut self, msg: Message, link: &SlowLink, now: Instant) {
-        self.0.push_back((now + link.delay, msg));
-    }
-
     /// The next message that has arrived by `now`.
     fn pop(&mut self, now: Instant) -> Option<Message> {
         self.0.pop_front_if(|(arrival, _)| *arrival <= now).map(|(_, msg)| msg)
@@ -77,8 +73,9 @@ mod tests {
 
     #[test]
     fn a_message_arrives_after_the_delay() {
-        let (mut in_flight, start) = (InFlight::default(), Instant::now());
-        in_flight.push(Message::new(MessageType::Chat, "alice"), &"n3:10".parse().unwrap(), start);
+        let (link, start) = ("n3:10".parse::<SlowLink>().unwrap(), Instant::now());
+        let chat = Message::new(MessageType::Chat, "alice");
+        let mut in_flight = InFlight([(start + link.delay, chat)].into());
         let arrives = |seconds| in_flight.pop(start + Duration::from_secs(seconds)).is_some();
         assert_eq!([9, 10, 11].map(arrives), [false, true, false]);
     }
