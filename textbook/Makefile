@@ -26,10 +26,10 @@ cluster:
 	@exec cargo run --config 'target."cfg(unix)".runner = "sh cluster.sh"' -- $(PORT1) $(PORT2) $(PORT3) $(OPTIONS)
 
 node1 node2 node3: node%:
-	@exec cargo run --quiet -- server n$* --port $(PORT$*) $(OPTIONS)
+	@exec cargo run -- server n$* --port $(PORT$*) $(OPTIONS)
 
 client:
-	@exec cargo run --quiet -- client $(call quote,$(NAME)) --room $(call quote,$(ROOM)) $(OPTIONS)
+	@exec cargo run -- client $(call quote,$(NAME)) --room $(call quote,$(ROOM)) $(OPTIONS)
 
 test:
 	cargo test

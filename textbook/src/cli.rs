@@ -23,12 +23,12 @@ options of both:
 options of a server:
   --port PORT            the TCP port (default: any free one)
   --public-port PORT     the TCP port to announce, if a proxy stands in front of the server
-  --delay ID:SECONDS     delay the chat messages from that server, by at most 255 s
+  --delay ID:SECONDS     delay the chat messages on the link from that server, by at most 255 s
 options of a client:
   --room ROOM            the first room (default: lobby)
-  --server ADDRESS:PORT  the first server (default: the room's host)
+  --server IP:PORT       the first server, such as 127.0.0.1:7101 (default: the room's host)
 
-Type quit to stop a server, and /quit to stop a client.
+Type quit to stop a server, and /quit to stop a client. Ctrl-d stops either.
 RUST_LOG=debug also shows each probe of an election and each delivery.";
 
 #[derive(Debug)]

@@ -4,9 +4,12 @@ use std::io::{self, BufRead, IsTerminal};
 use std::process::{self, Command};
 
 /// The lines that the user types, as plain text, until the input ends.
+///
+/// Ctrl-d ends a terminal's input. Nobody could type `/quit` afterwards, so ctrl-d counts as `/quit`.
 pub(crate) fn lines() -> impl Iterator<Item = String> {
     let lines = io::stdin().lock().split(b'\n').map_while(io::Result::ok);
-    lines.map(|bytes| without_keys(String::from_utf8_lossy(&bytes).trim_end()))
+    let ctrl_d = io::stdin().is_terminal().then(|| b"/quit".to_vec());
+    lines.chain(ctrl_d).map(|bytes| without_keys(String::from_utf8_lossy(&bytes).trim_end()))
 }
 
 /// Drops the arrow keys and their like, which a terminal puts into the line: left is `ESC [ D`.

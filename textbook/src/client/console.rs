@@ -22,7 +22,7 @@ pub fn run(client: ChatClient) -> Result<()> {
 
 /// Receiving from a channel fails when the thread at its other end has ended.
 fn chat(mut client: ChatClient, keyboard: &Keyboard) -> Result<()> {
-    show("* looking for a server")?;
+    show(&format!("* looking for a server, as {}", client.username))?;
     rejoin(&mut client, keyboard)?;
     show(&format!("* {HELP}"))?;
     loop {
@@ -47,11 +47,11 @@ fn obey(client: &mut ChatClient, input: Input) -> Result<()> {
         Input::Join(room_id) => {
             names::check_name(room_id)?;
             leave(client)?;
-            show_room(room_id, &client.join_room(room_id)?)
+            let explain = |error| Error::Invalid(format!("you are now in no room: {error}"));
+            show_room(room_id, &client.join_room(room_id).map_err(explain)?)
         }
         Input::Rooms => {
-            let rooms = client.discover_server(client.discovery_port, |list| list.rooms)?;
-            for room in rooms {
+            for room in client.discover_server(client.discovery_port, |list| list.rooms)? {
                 let host = room.host.unwrap_or_default();
                 show(&format!("* {} is hosted by {host}", room.room_id))?;
             }

@@ -1,5 +1,6 @@
 //! The keyboard thread, and what a typed line means.
 
+use std::io::{self, IsTerminal};
 use std::thread::JoinHandle;
 
 use crossbeam_channel::{Receiver, bounded};
@@ -60,11 +61,11 @@ impl Keyboard {
         Ok(Keyboard { lines, quits, thread })
     }
 
-    /// Whether a `/quit` ends the search for a server. A script, whose input has already ended,
-    /// first gets to send its earlier lines.
+    /// Whether a `/quit` ends the search for a server. It does not if a script has written other
+    /// lines besides that `/quit`: the search goes on, so that those lines can be sent.
     pub(super) fn ends_the_search(&self) -> bool {
-        let is_script_with_lines = self.thread.is_finished() && self.lines.len() > 1;
-        !self.quits.is_empty() && !is_script_with_lines
+        let is_script = self.thread.is_finished() && !io::stdin().is_terminal();
+        !self.quits.is_empty() && (!is_script || self.lines.len() <= 1)
     }
 }
 

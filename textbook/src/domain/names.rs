@@ -16,7 +16,7 @@ pub fn check_name(name: &str) -> Result<()> {
     if !name.is_empty() && is_word(name, NAME_BYTES_MAX) {
         return Ok(());
     }
-    Err(Error::Invalid(format!("a name must be one word of 1 to {NAME_BYTES_MAX} bytes")))
+    Err(Error::Invalid(format!("a name must be one word of 1 to {NAME_BYTES_MAX} bytes: {name:?}")))
 }
 
 /// Checks an id in a message. It is empty where it does not apply.
@@ -57,6 +57,7 @@ mod tests {
         for name in ["", "two words", "bell\x07", &"x".repeat(NAME_BYTES_MAX + 1)] {
             assert!(check_name(name).is_err(), "{name}");
         }
+        assert!(check_name("a b\x07").unwrap_err().to_string().ends_with(r#": "a b\u{7}""#));
     }
 
     #[test]

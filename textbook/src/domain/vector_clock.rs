@@ -1,6 +1,7 @@
 //! Vector clocks (Fidge and Mattern, 1988): which message could have caused which.
 //!
-//! A clock counts, for each client, how many of its messages the clock's owner has seen.
+//! A clock counts, for each client, how many of its messages the clock's owner has seen. So a
+//! `node_id` in this file, as the diagram calls it, is always the id of a client.
 //!
 //! ```text
 //!   alice  "Lunch?"   {alice: 1}

@@ -152,7 +152,7 @@ impl ServerNode {
         })
     }
 
-    /// Accepts connections until the node stops.
+    /// The `tcp-accept` thread: accepts connections until the node stops.
     #[expect(clippy::disallowed_methods, reason = "a thread may sleep, an algorithm may not")]
     pub fn run(node: &SharedNode, listener: TcpListener) {
         loop {
@@ -177,6 +177,7 @@ impl ServerNode {
         Self::spawn(node, "reader", read, move |node| reader_thread::run(node, &conn))
     }
 
+    /// The `udp-listener` thread.
     fn listen_for_discovery(node: &SharedNode) {
         let udp_handler = Arc::clone(&node.lock().udp_handler);
         let listening = udp_handler.listen(|msg, addr| {
@@ -203,10 +204,10 @@ impl ServerNode {
     fn handle_server_discovery(node: &SharedNode, server: ServerInfo) -> Result<()> {
         let mut locked = node.lock();
         if let Some(known) = locked.servers.get_mut(&server.server_id) {
-            if (&known.ip_address, known.port) != (&server.ip_address, server.port) {
-                let remedy =
-                    "if the other belongs to another group, choose your own --discovery-port";
-                return Err(Error::Invalid(format!("two servers have this id; {remedy}")));
+            let [a, b] = [&*known, &server].map(|s| format!("{}:{}", s.ip_address, s.port));
+            if a != b {
+                let remedy = "stop one, or if one is not yours, choose your own --discovery-port";
+                return Err(Error::Invalid(format!("{a} and {b} both have this id; {remedy}")));
             }
             known.number_of_rooms = server.number_of_rooms;
         } else if locked.server_id < server.server_id && !locked.dialed.contains(&server.server_id)
@@ -228,7 +229,7 @@ impl ServerNode {
     }
 }
 
-// Who is there: discovery and the ring. From here on, everything runs under the lock.
+// Who is there: discovery and the ring. After `new`, all functions run under the lock.
 impl ServerNode {
     fn new(config: &ServerConfig, port: u16, queue: ElectionQueue) -> Result<ServerNode> {
         let id = &config.server_id;
@@ -351,7 +352,7 @@ impl ServerNode {
         trace!("handles {:?} of {from}", msg.message_type);
         match (node_type, msg.message_type) {
             (Server, MessageType::Chat) => self.handle_chat(msg)?,
-            // Only a CHAT is ever forwarded. All other messages come from their author.
+            // The CHAT above may be forwarded. All messages below must come from their author.
             _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),
             (Client, MessageType::Chat) => self.handle_new_chat(msg)?,
             (Client, MessageType::JoinRoom) => self.handle_join_room(&msg)?,

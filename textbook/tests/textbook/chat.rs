@@ -82,6 +82,17 @@ fn rooms_are_spread_over_the_servers_and_keep_their_own_history() {
 }
 
 #[test]
+fn a_client_says_who_it_is_and_that_a_refused_join_has_left_its_room() {
+    let cluster = Cluster::start(&["n1"]);
+    let mut alice = cluster.client("alice", None);
+    alice.sees("as alice");
+    (1..=32).for_each(|number| alice.say(format!("/join room{number}")));
+    alice.sees("! you are now in no room: there are 32 rooms");
+    alice.say("/join lobby\nBack.");
+    alice.sees("alice: Back.");
+}
+
+#[test]
 fn bad_input_gets_an_error_and_the_chat_goes_on() {
     let mut cluster = Cluster::start(&["n1"]);
     let mut socket = TcpStream::connect(cluster.server("n1").addr).unwrap();

@@ -24,7 +24,8 @@ fn repeated_datagrams_open_one_connection() {
         let hello = Message::with_body(MessageType::Discovery, id, &body);
         udp.broadcast(&hello, cluster.discovery_port).unwrap();
     }
-    cluster.server("n1").process.sees("choose your own --discovery-port");
+    let warning = cluster.server("n1").process.sees("choose your own --discovery-port");
+    assert!(warning.contains(&format!(":{port} both have this id; stop one")), "{warning}");
     listener.set_nonblocking(true).unwrap();
     assert_eq!(listener.incoming().map_while(Result::ok).count(), 1);
 }
