@@ -14,11 +14,7 @@ use crate::recorder::Recorder;
 use crate::{Broken, Outcome, Runs, Stage, Story, broken};
 
 pub(crate) const STAGES: &[Stage] = &[
-    Stage {
-        name: "probes",
-        runs: Runs::Cases(1),
-        play: |run, story| Ring::new(3, run, story).start(story),
-    },
+    Stage { name: "probes", runs: Runs::Cases(2), play: probes },
     Stage { name: "two", runs: Runs::Seeds(30), play: |run, story| elect(2, 0, run, story) },
     Stage {
         name: "rings",
@@ -58,8 +54,22 @@ struct Ring {
     rng: Rng,
 }
 
+/// The second run begins a later phase.
+fn probes(run: usize, story: &mut Story) -> Outcome {
+    let mut ring = Ring::new(3, run, story);
+    ring.start(story)?;
+    if run == 0 {
+        return Ok(());
+    }
+    let server = ring.server("n3");
+    (server.k, server.module.k) = (1, 1);
+    ring.probe("n3", "enters phase 1", story, ElectionModule::send_probes)
+}
+
 fn elect(size: usize, mut retries: usize, run: usize, story: &mut Story) -> Outcome {
     let mut ring = Ring::new(size, run, story);
+    // These repeat their probes after the end, when each server has won or lost.
+    let mut late: Vec<_> = ring.servers.keys().filter(|_| retries > 0).cloned().collect();
     ring.start(story)?;
     while let Some((from, to)) = ring.rng.choice(ring.links.keys()).cloned() {
         if retries > 0 && ring.rng.u8(..6) == 0 {
@@ -67,6 +77,11 @@ fn elect(size: usize, mut retries: usize, run: usize, story: &mut Story) -> Outc
             ring.probe(&from, "repeats its probes", story, ElectionModule::send_probes)?;
         }
         ring.deliver(from, to, story)?;
+        while ring.links.is_empty()
+            && let Some(id) = late.pop()
+        {
+            ring.probe(&id, "repeats its probes late", story, ElectionModule::send_probes)?;
+        }
     }
     let highest = ring.servers.keys().next_back();
     match ring.servers.iter().find(|(_, server)| server.leader.as_ref() != highest) {

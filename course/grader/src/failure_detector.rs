@@ -1,4 +1,6 @@
 //! The lab `failure-detector`: heartbeats and checks at random times, against a model.
+//!
+//! In the second half of a stage's runs, a node that was given up may connect again.
 
 use std::time::{Duration, Instant};
 
@@ -12,22 +14,22 @@ use crate::{Outcome, Runs, Stage, Story, broken};
 pub(crate) const STAGES: &[Stage] = &[
     Stage {
         name: "silence",
-        runs: Runs::Seeds(100),
+        runs: Runs::Seeds(SEEDS),
         play: |run, story| play(run, &NODES[..2], Beats::Never, story),
     },
     Stage {
         name: "heartbeats",
-        runs: Runs::Seeds(500),
+        runs: Runs::Seeds(SEEDS),
         play: |run, story| play(run, &NODES[..2], Beats::InTime, story),
     },
     Stage {
         name: "clients",
-        runs: Runs::Seeds(500),
+        runs: Runs::Seeds(SEEDS),
         play: |run, story| play(run, &NODES[1..], Beats::InTime, story),
     },
     Stage {
         name: "late",
-        runs: Runs::Seeds(500),
+        runs: Runs::Seeds(SEEDS),
         play: |run, story| play(run, &NODES, Beats::AlsoLate, story),
     },
 ];
@@ -35,6 +37,7 @@ pub(crate) const STAGES: &[Stage] = &[
 const NODES: [(&str, NodeType); 3] = [("n2", Server), ("n3", Server), ("alice", Client)];
 /// No multiple of this equals a timeout, so `>` and `>=` are both right.
 const TIME_STEP: Duration = Duration::from_millis(700);
+const SEEDS: usize = 1000;
 const STEPS: usize = 20;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -96,10 +99,17 @@ fn play_from(
             was_heard_late: false,
         });
     }
+    let can_return = run >= SEEDS / 2;
     for _ in 0..STEPS {
         time += TIME_STEP * rng.u32(1..=5);
         let at = format!("At {:.1} s", time.as_secs_f32());
         let node = &mut model[rng.usize(..nodes.len())];
+        if can_return && node.is_given_up && rng.bool() {
+            story.push(format!("{at} {} connects again.", node.id));
+            (node.last_heard, node.is_given_up, node.was_heard_late) = (time, false, false);
+            detector.start_monitoring(node.id, node.node_type, start + time);
+            continue;
+        }
         let may_beat = beats == Beats::AlsoLate || (beats == Beats::InTime && !node.is_given_up);
         if may_beat && rng.bool() {
             story.push(format!("{at} a heartbeat of {} arrives.", node.id));

@@ -10,20 +10,29 @@ use textbook::domain::{Message, MessageType};
 use textbook::error::{Error, Result};
 use textbook::network::TCPConnection;
 
-use crate::{Outcome, Runs, Stage, Story, broken, panicked};
+use crate::{Broken, Outcome, Runs, Stage, Story, broken, panicked};
 
+/// Each stage ends with runs on a connection that has been used before.
 pub(crate) const STAGES: &[Stage] = &[
-    Stage { name: "send", runs: Runs::Cases(4), play: send },
-    Stage { name: "receive", runs: Runs::Cases(3), play: receive },
-    Stage { name: "pieces", runs: Runs::Cases(CUTS.len()), play: pieces },
-    Stage { name: "bad-input", runs: Runs::Cases(BAD_STREAMS.len()), play: bad_input },
+    Stage {
+        name: "send",
+        runs: Runs::Cases(5),
+        play: |run, story| if run < 4 { send(run, story) } else { sends_twice(story).map(drop) },
+    },
+    Stage { name: "receive", runs: Runs::Cases(2 * 3), play: receive },
+    Stage { name: "pieces", runs: Runs::Cases(CUTS.len() + 2), play: pieces },
+    Stage { name: "bad-input", runs: Runs::Cases(2 * BAD_STREAMS.len()), play: bad_input },
     Stage {
         name: "bad-network",
-        runs: Runs::Cases(3),
-        play: |run, story| [closed, full, silent][run](story),
+        runs: Runs::Cases(2 * 3),
+        play: |run, story| [closed, full, silent][run % 3](open(run >= 3, story)?, story),
     },
 ];
 
+/// The student's end of a connection, and the grader's.
+type Ends = (TCPConnection, TcpStream);
+
+const FORMAT: &str = "a frame is four bytes of length, big-endian, and then the JSON";
 /// Where a frame is cut in two.
 const CUTS: [usize; 6] = [20, 4, 1, 2, 3, 60];
 /// How long the reader has to make something of a first piece. Correct code passes however slow it is.
@@ -45,13 +54,39 @@ const BAD_STREAMS: [(&[u8], &str, bool); 7] = [
     (b"GET / HTTP/1.1", "an HTTP request, whose first bytes read as a length of 1.2 GB", true),
 ];
 
-fn connect() -> (TCPConnection, TcpStream) {
+fn connect() -> Ends {
     let connect = || {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let socket = TcpStream::connect(listener.local_addr()?)?;
         std::io::Result::Ok((TCPConnection { socket }, listener.accept()?.0))
     };
     connect().expect("the grader needs connections on loopback")
+}
+
+fn sends_twice(story: &mut Story) -> std::result::Result<Ends, Broken> {
+    let (conn, mut other) = connect();
+    other.set_read_timeout(Some(PATIENCE)).expect("the timeout is not zero");
+    for msg in ["first", "second"].map(chat) {
+        let (result, mut bytes) = (conn.send(&msg), vec![0; frame(&msg).len()]);
+        story.push(format!("send is called with {:?}, and returns {result:?}.", msg.content));
+        if result.is_err() || other.read_exact(&mut bytes).is_err() || bytes != frame(&msg) {
+            broken(FORMAT, "One connection carries many frames, so `send` must leave it open.")?;
+        }
+    }
+    Ok((conn, other))
+}
+
+/// A connection. With `has_past`, it has carried messages in both directions.
+fn open(has_past: bool, story: &mut Story) -> std::result::Result<Ends, Broken> {
+    if !has_past {
+        return Ok(connect());
+    }
+    let ((conn, mut other), msg) = (sends_twice(story)?, chat("an answer"));
+    story.push("The other side answers.".into());
+    let _ = other.write_all(&frame(&msg));
+    let socket = conn.socket.try_clone().expect("the grader needs a few files");
+    let results = start_receiving(TCPConnection { socket }, 1);
+    expect(&results, &msg, "The connection stays open.", story).map(|()| (conn, other))
 }
 
 fn chat(text: &str) -> Message {
@@ -64,7 +99,6 @@ fn frame(msg: &Message) -> Vec<u8> {
 }
 
 fn send(run: usize, story: &mut Story) -> Outcome {
-    const FORMAT: &str = "a frame is four bytes of length, big-endian, and then the JSON";
     let too_long = "x".repeat(TCPConnection::FRAME_BYTES_MAX);
     let msg = chat(["hi", "Grüße 🦀", &too_long[..500_000], &too_long][run]);
     let (json, (conn, mut other)) = (msg.serialize(), connect());
@@ -154,8 +188,8 @@ fn expect(
 }
 
 fn receive(run: usize, story: &mut Story) -> Outcome {
-    let messages = &["one", "two 🦀", "three"].map(chat)[..=run];
-    let (conn, other) = connect();
+    let messages = &["one", "two 🦀", "three"].map(chat)[..=run % 3];
+    let (conn, other) = open(run >= 3, story)?;
     story.push(format!(
         "The other side sends {} frame(s) in one write, and closes.",
         messages.len()
@@ -171,9 +205,9 @@ fn receive(run: usize, story: &mut Story) -> Outcome {
 }
 
 fn pieces(run: usize, story: &mut Story) -> Outcome {
-    let (msg, (conn, mut other)) = (chat("hello"), connect());
+    let (msg, (conn, mut other)) = (chat("hello"), open(run >= CUTS.len(), story)?);
     let bytes = frame(&msg);
-    let (first, rest) = bytes.split_at(CUTS[run]);
+    let (first, rest) = bytes.split_at(CUTS[run % CUTS.len()]);
     story.push(format!("The first {} bytes of a frame arrive.", first.len()));
     other.write_all(first).expect("the connection is new");
     let results = start_receiving(conn, 1);
@@ -190,7 +224,8 @@ fn pieces(run: usize, story: &mut Story) -> Outcome {
 
 fn bad_input(run: usize, story: &mut Story) -> Outcome {
     const PROPERTY: &str = "a bad frame is Error::Invalid, and a stream that ends is Error::Io";
-    let ((bytes, description, is_invalid), (conn, other)) = (BAD_STREAMS[run], connect());
+    let (bytes, description, is_invalid) = BAD_STREAMS[run % BAD_STREAMS.len()];
+    let (conn, other) = open(run >= BAD_STREAMS.len(), story)?;
     story.push(format!("The other side sends {description}, and closes."));
     finish(&other, bytes);
     next(&start_receiving(conn, 1), story, |result| match (result, is_invalid) {
@@ -212,8 +247,7 @@ fn bad_input(run: usize, story: &mut Story) -> Outcome {
 
 const NETWORK: &str = "an error of the socket is returned as Error::Io";
 
-fn closed(story: &mut Story) -> Outcome {
-    let (conn, _other) = connect();
+fn closed((conn, _other): Ends, story: &mut Story) -> Outcome {
     conn.close();
     story.push("The connection is closed. Then send is called.".into());
     match conn.send(&chat("hi")) {
@@ -222,8 +256,8 @@ fn closed(story: &mut Story) -> Outcome {
     }
 }
 
-fn full(story: &mut Story) -> Outcome {
-    let (msg, (conn, mut other)) = (chat(&"x".repeat(999_983)), connect());
+fn full((conn, mut other): Ends, story: &mut Story) -> Outcome {
+    let msg = chat(&"x".repeat(999_983));
     conn.socket.set_write_timeout(Some(PAUSE)).expect("the timeout is not zero");
     story.push("The other side stops reading. send is called until a write times out.".into());
     let sent = (0..100).take_while(|_| conn.send(&msg).is_ok()).count();
@@ -242,8 +276,7 @@ fn full(story: &mut Story) -> Outcome {
     )
 }
 
-fn silent(story: &mut Story) -> Outcome {
-    let (conn, _other) = connect();
+fn silent((conn, _other): Ends, story: &mut Story) -> Outcome {
     conn.socket.set_read_timeout(Some(PAUSE)).expect("the timeout is not zero");
     story.push(format!("The other side hangs. The socket's read times out after {PAUSE:?}."));
     match start_receiving(conn, 1).recv_timeout(PATIENCE) {

@@ -5,28 +5,44 @@ use std::time::Duration;
 use textbook_gossip::simulation::{Plan, SETTLE, Strategy, run};
 use textbook_gossip::{Broadcast, COMPARE_EVERY, GRAFT_AFTER, Id, Message, Output, Plumtree, Post};
 
-use crate::{Outcome, Runs, Stage, Story, broken};
+use crate::{Broken, Outcome, Runs, Stage, Story, broken};
 
 type Case = fn(&mut Scene) -> Outcome;
 
+/// What the node has been through when a case begins. All its links are then eager.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Past {
+    Nothing,
+    /// It has delivered two posts of [`ORIGIN`].
+    Posts,
+    /// It has also pruned a link, and has got a third post by grafting that link.
+    Repair,
+}
+
+const PASTS: [Past; 3] = [Past::Nothing, Past::Posts, Past::Repair];
+
+/// Plays the cases with each past up to `$last`. A later one would need the code of a later stage.
 macro_rules! stage {
-    ($name:literal: $($case:ident),+) => {{
+    ($name:literal, $last:ident: $($case:ident),+) => {{
         const CASES: &[Case] = &[$($case),+];
         Stage {
             name: $name,
-            runs: Runs::Cases(CASES.len()),
-            play: |run, story| check_timers().and_then(|()| CASES[run](&mut Scene::new(story))),
+            runs: Runs::Cases(CASES.len() * (Past::$last as usize + 1)),
+            play: |run, story| {
+                check_timers()?;
+                CASES[run % CASES.len()](&mut Scene::new(PASTS[run / CASES.len()], story)?)
+            },
         }
     }};
 }
 
 pub(crate) const STAGES: &[Stage] = &[
-    stage!("spread": own_post, post_of_another),
-    stage!("order": duplicate, gap),
-    stage!("prune": pruned_by_a_neighbour, pruned_by_a_duplicate, old_duplicate, post_on_a_lazy_link),
-    stage!("graft": late_post, post_in_time, repeated_offers, offer_by_a_gap, silent_neighbour, offer_after_a_graft),
-    stage!("catch-up": graft_of_a_neighbour),
-    stage!("compare": progress),
+    stage!("spread", Posts: own_post, post_of_another),
+    stage!("order", Posts: duplicate, gap),
+    stage!("prune", Posts: pruned_by_a_neighbour, pruned_by_a_duplicate, old_duplicate, post_on_a_lazy_link),
+    stage!("graft", Repair: late_post, post_in_time, repeated_offers, offer_by_a_gap, silent_neighbour, offer_after_a_graft),
+    stage!("catch-up", Repair: graft_of_a_neighbour),
+    stage!("compare", Repair: progress),
     Stage { name: "network", runs: Runs::Seeds(60), play: network },
 ];
 
@@ -86,14 +102,49 @@ struct Scene<'a> {
     node: Plumtree,
     now: Duration,
     out: Output,
+    /// How many posts of [`ORIGIN`] the past has brought. The cases count from there.
+    earlier: usize,
     story: &'a mut Story,
 }
 
 impl<'a> Scene<'a> {
-    fn new(story: &'a mut Story) -> Self {
+    fn new(past: Past, story: &'a mut Story) -> Result<Self, Broken> {
         story.push("n0 has the neighbours n1, n2 and n3.".into());
-        let node = Plumtree::new(NEIGHBOURS.into());
-        Self { node, now: Duration::ZERO, out: Output::default(), story }
+        let (node, out) = (Plumtree::new(NEIGHBOURS.into()), Output::default());
+        let mut scene = Self { node, now: Duration::ZERO, out, earlier: 0, story };
+        if past >= Past::Posts {
+            scene.receive(1, gossip(1)).receive(1, gossip(2)).must_deliver(&[post(ORIGIN, 2)])?;
+            scene.earlier = 2;
+        }
+        if past >= Past::Repair {
+            scene.receive(2, gossip(0)).receive(2, offer(1)).wait(LONGER);
+            scene.must_send(REPAIRS, &[(2, graft(0))])?;
+            scene.receive(2, gossip(1)).must_deliver(&[post(ORIGIN, 1)])?;
+            scene.earlier = 3;
+        }
+        Ok(scene)
+    }
+
+    /// The number that a case means.
+    fn count(&self, origin: Id, count: usize) -> usize {
+        if origin == ORIGIN { self.earlier + count } else { count }
+    }
+
+    fn post(&self, &Post { origin, seq, .. }: &Post) -> Post {
+        post(origin, self.count(origin, seq))
+    }
+
+    fn message(&self, message: &Message) -> Message {
+        match *message {
+            Message::Gossip(ref post) => Message::Gossip(self.post(post)),
+            Message::IHave(ref counts) => Message::IHave(
+                counts.iter().map(|&(origin, count)| (origin, self.count(origin, count))).collect(),
+            ),
+            Message::Graft { origin, after } => {
+                Message::Graft { origin, after: self.count(origin, after) }
+            }
+            _ => message.clone(),
+        }
     }
 
     fn step(&mut self, told: String, act: impl FnOnce(&mut Plumtree, &mut Output)) -> &mut Self {
@@ -110,6 +161,7 @@ impl<'a> Scene<'a> {
     }
 
     fn receive(&mut self, from: Id, message: Message) -> &mut Self {
+        let message = self.message(&message);
         let (now, told) = (self.now, format!("n{from} sends {}.", words(&message)));
         self.step(told, |node, out| node.receive(from, message, now, out))
     }
@@ -124,13 +176,15 @@ impl<'a> Scene<'a> {
     }
 
     fn must_send(&mut self, property: &'static str, wanted: &[(Id, Message)]) -> Outcome {
+        let wanted: Vec<_> = wanted.iter().map(|(to, sent)| (*to, self.message(sent))).collect();
         if self.out.sent == wanted {
             return Ok(());
         }
-        broken(property, format!("At the end n0 should have sent {}.", listed(wanted)))
+        broken(property, format!("At the end n0 should have sent {}.", listed(&wanted)))
     }
 
     fn must_deliver(&mut self, wanted: &[Post]) -> Outcome {
+        let wanted: Vec<_> = wanted.iter().map(|post| self.post(post)).collect();
         if self.out.delivered == wanted {
             return Ok(());
         }

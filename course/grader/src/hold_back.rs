@@ -30,8 +30,8 @@ pub(crate) const STAGES: &[Stage] = &[
         runs: Runs::Seeds(600),
         play: |run, story| play(run, 6, Network::Repeats, story),
     },
-    Stage { name: "same-text", runs: Runs::Cases(2), play: same_text },
-    Stage { name: "full-queue", runs: Runs::Cases(1), play: full_queue },
+    Stage { name: "same-text", runs: Runs::Cases(4), play: same_text },
+    Stage { name: "full-queue", runs: Runs::Cases(2), play: full_queue },
 ];
 
 /// The limit of the queue, as the task states it.
@@ -76,23 +76,32 @@ fn play(run: usize, length_max: usize, network: Network, story: &mut Story) -> O
 }
 
 /// Each of the `authors` answers "yes" to a question that arrives last. Returns how many messages dave is shown.
-fn answers_first(authors: &[&str], story: &mut Story) -> usize {
-    let mut clock = VectorClock::default();
+/// With `has_past`, the room has had the same conversation before.
+fn answers_first(authors: &[&str], has_past: bool, story: &mut Story) -> usize {
+    let mut room = Room::new("lobby");
+    room.add_client("dave");
+    if has_past {
+        ask_and_answer(authors, &mut room, story);
+        story.push("The next day, alice asks again.".into());
+    }
+    ask_and_answer(authors, &mut room, story)
+}
+
+fn ask_and_answer(authors: &[&str], room: &mut Room, story: &mut Story) -> usize {
+    let mut clock = room.vector_clock.copy();
     let mut write = |author: &str, text: &str| {
         clock.increment(author);
         let chat = Message::in_room(MessageType::Chat, author, "lobby");
         Message { content: text.into(), vector_clock: clock.copy(), ..chat }
     };
-    let question = write("alice", "Lunch?");
-    let (mut room, cm) = (Room::new("lobby"), Recorder::default());
-    room.add_client("dave");
+    let (question, cm) = (write("alice", "Lunch?"), Recorder::default());
     story.push(format!(
         "{} different messages, each with the text \"yes\", reach dave's server.",
         authors.len()
     ));
     story.push("Then their cause arrives, the question of alice.".into());
     for msg in authors.iter().map(|author| write(author, "yes")).chain([question]) {
-        CausalMulticastHandler::new("n1").handle_chat_message(msg, &mut room, &cm);
+        CausalMulticastHandler::new("n1").handle_chat_message(msg, room, &cm);
     }
     let shown = cm.sent.take().len();
     story.push(format!("dave is shown {shown} messages."));
@@ -100,14 +109,14 @@ fn answers_first(authors: &[&str], story: &mut Story) -> usize {
 }
 
 fn same_text(run: usize, story: &mut Story) -> Outcome {
-    match answers_first(&["bob", ["carol", "bob"][run]], story) {
+    match answers_first(&["bob", ["carol", "bob"][run % 2]], run >= 2, story) {
         3 => Ok(()),
         _ => broken("no message is lost", "Two messages with the same text are no duplicates."),
     }
 }
 
-fn full_queue(_: usize, story: &mut Story) -> Outcome {
-    match answers_first(&["bob"; HOLD_BACK_MAX + 10], story).checked_sub(1) {
+fn full_queue(run: usize, story: &mut Story) -> Outcome {
+    match answers_first(&["bob"; HOLD_BACK_MAX + 10], run == 1, story).checked_sub(1) {
         Some(HOLD_BACK_MAX) => Ok(()),
         None | Some(..HOLD_BACK_MAX) => broken(
             "a message is delivered as soon as it is ready",

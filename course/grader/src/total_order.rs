@@ -4,33 +4,86 @@ use fastrand::Rng;
 use textbook_total_order::Message::{Chat, Coordinator, Election, ElectionOk, Heartbeat, SeqChat};
 use textbook_total_order::{ELECTION_TIMEOUT_MS, Entry, Id, Message, Node};
 
-use crate::{Outcome, Runs, Stage, Story, broken};
+use crate::{Broken, Outcome, Runs, Stage, Story, broken};
+
+type Case = (Id, fn(&mut Scene) -> Outcome);
+
+const CAMPAIGNS: [Case; 2] = [(4, highest), (2, unanswered)];
+const ANSWERS: [Case; 3] = [(2, answered), (2, asked), (4, asked_at_the_top)];
+const NUMBERS: Case = (4, numbers);
 
 pub(crate) const STAGES: &[Stage] = &[
     Stage {
         name: "campaign",
-        runs: Runs::Cases(2),
-        play: |run, story| [highest, unanswered][run](story),
+        runs: Runs::Cases(4),
+        play: |run, story| play(CAMPAIGNS[run % 2], PASTS[run / 2], story),
     },
     Stage {
         name: "answer",
-        runs: Runs::Cases(3),
-        play: |run, story| [answered, asked, asked_at_the_top][run](story),
+        runs: Runs::Cases(6),
+        play: |run, story| play(ANSWERS[run % 3], PASTS[run / 3], story),
     },
-    Stage { name: "terms", runs: Runs::Cases(1), play: |_, story| terms(story) },
-    Stage { name: "numbers", runs: Runs::Cases(1), play: |_, story| numbers(story) },
-    Stage { name: "buffer", runs: Runs::Seeds(100), play: |seed, story| shuffled(seed, 1, story) },
+    Stage {
+        name: "terms",
+        runs: Runs::Cases(8),
+        play: |run, story| match run {
+            0..3 => play((2, terms), PASTS[run], story),
+            3..5 => play(CAMPAIGNS[run - 3], Past::Led, story),
+            _ => play(ANSWERS[run - 5], Past::Led, story),
+        },
+    },
+    Stage {
+        name: "numbers",
+        runs: Runs::Cases(4),
+        play: |run, story| play(NUMBERS, PASTS[run], story),
+    },
+    Stage {
+        name: "buffer",
+        runs: Runs::Seeds(200),
+        play: |seed, story| match seed {
+            100 => play(NUMBERS, Past::Followed, story),
+            _ => shuffled(seed, 1, story),
+        },
+    },
     Stage {
         name: "ignore",
-        runs: Runs::Seeds(100),
-        play: |seed, story| {
-            if seed == 0 { replaced_leader(story) } else { shuffled(seed, 2, story) }
+        runs: Runs::Seeds(200),
+        play: |seed, story| match seed {
+            0 | 100..105 => play((2, replaced_leader), past_of(seed), story),
+            _ => shuffled(seed, 2, story),
         },
     },
 ];
 
+/// What the node has been through when a case begins. Each past includes the ones before it.
+/// A stage uses only those for which its own and the earlier stages have the code.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Past {
+    Nothing,
+    /// It has started with a log.
+    Restarted,
+    /// It has won an election, and has been replaced.
+    Led,
+    /// It has numbered a text while it led.
+    Numbered,
+    /// It has got an entry from its successor.
+    Followed,
+}
+
+const PASTS: [Past; 5] =
+    [Past::Nothing, Past::Restarted, Past::Led, Past::Numbered, Past::Followed];
+
+fn past_of(seed: usize) -> Past {
+    if seed < 100 { Past::Nothing } else { PASTS[1 + seed % 4] }
+}
+
+fn play((id, case): Case, past: Past, story: &mut Story) -> Outcome {
+    case(&mut Scene::new(id, past, story)?)
+}
+
 /// The cases look this long before and after a timeout, so `>` and `>=` are both right.
 const MARGIN: u64 = 10;
+const DELIVERED: &str = "an entry is delivered as soon as all before it are";
 const ASKS: [(Id, Message); 2] = [(3, Election), (4, Election)];
 
 fn words(message: &Message) -> String {
@@ -61,19 +114,43 @@ struct Scene<'a> {
     node: Node,
     now: u64,
     sent: Vec<(Id, Message)>,
+    /// The term and the log with which its past has ended.
+    term: u64,
+    log: Vec<Entry>,
     story: &'a mut Story,
 }
 
 impl<'a> Scene<'a> {
-    fn new(id: Id, story: &'a mut Story) -> Self {
+    fn new(id: Id, past: Past, story: &'a mut Story) -> Result<Self, Broken> {
         story.push(format!("Your code is n{id}, in a cluster of n1 to n4."));
-        Self {
-            id,
-            node: Node::new(id, &[1, 2, 3, 4], Vec::new(), 0),
-            now: 2000,
-            sent: Vec::new(),
-            story,
+        let (mut term, mut log) = (0, Vec::new());
+        if past >= Past::Restarted {
+            story.push(format!("n{id} restarts with the entries 1 and 2 of term 3 in its log."));
+            (term, log) = (3, vec![entry(1, 3), entry(2, 3)]);
         }
+        let node = Node::new(id, &[1, 2, 3, 4], log.clone(), 0);
+        let mut scene = Self { id, node, now: 2000, sent: Vec::new(), term, log, story };
+        if past >= Past::Led {
+            scene.campaign().wait(ELECTION_TIMEOUT_MS + MARGIN);
+            scene.must_follow("a candidate without an answer wins", Some((id, term + 1)))?;
+            if past >= Past::Numbered {
+                let own = scene.next(1, term + 1);
+                scene.receive(1, Chat(1, own.text.clone())).log.push(own);
+                scene.must_have("a text gets the next number", &[])?;
+            }
+            scene.receive(3, Coordinator(term + 2)).term = term + 2;
+        }
+        if past >= Past::Followed {
+            let foreign = scene.next(1, scene.term);
+            scene.receive(3, SeqChat(foreign.clone())).log.push(foreign);
+            scene.must_have(DELIVERED, &[])?;
+        }
+        Ok(scene)
+    }
+
+    /// The entry that stands `count` places after those of the past.
+    fn next(&self, count: u64, term: u64) -> Entry {
+        entry(self.log.len() as u64 + count, term)
     }
 
     fn step(&mut self, told: String, act: impl FnOnce(&mut Node, u64)) -> &mut Self {
@@ -111,9 +188,10 @@ impl<'a> Scene<'a> {
 
     /// The node has sent `first` and then COORDINATOR. One that is not told of its win campaigns again, or sends an early heartbeat.
     fn must_win(&mut self, property: &'static str, first: &[(Id, Message)]) -> Outcome {
-        let others = (1..=4).filter(|id| *id != self.id).map(|id| (id, Coordinator(1)));
+        let news = Coordinator(self.term + 1);
+        let others = (1..=4).filter(|id| *id != self.id).map(|id| (id, news.clone()));
         let wanted: Vec<_> = first.iter().cloned().chain(others).collect();
-        if self.sent.iter().any(|it| it.1 == Coordinator(1)) && self.node.leader().is_none() {
+        if self.sent.iter().any(|it| it.1 == news) && self.node.leader().is_none() {
             return broken("a step that wins returns true", "The node has won, and does not lead.");
         }
         self.must_send(property, &wanted)?;
@@ -128,31 +206,32 @@ impl<'a> Scene<'a> {
         broken(property, format!("At the end n{} should follow {whom}.", self.id))
     }
 
-    fn must_have(&self, property: &'static str, wanted: &[Entry]) -> Outcome {
+    /// The log has the entries of the past, and then the `new` ones.
+    fn must_have(&self, property: &'static str, new: &[Entry]) -> Outcome {
+        let wanted = &[&self.log, new].concat()[..];
         if self.node.log() == wanted {
             return Ok(());
         }
         let [has, wanted] = [self.node.log(), wanted].map(|log| {
-            let entries = log.iter().map(|it| format!("{} of term {}", it.text, it.term));
+            let entries =
+                log.iter().map(|it| format!("{}: {} of term {}", it.seq_no, it.text, it.term));
             entries.collect::<Vec<_>>().join(", ")
         });
         broken(property, format!("The log is [{has}], and should be [{wanted}]."))
     }
 }
 
-fn highest(story: &mut Story) -> Outcome {
-    Scene::new(4, story).campaign().must_win("the highest id wins at once", &[])
+fn highest(scene: &mut Scene) -> Outcome {
+    scene.campaign().must_win("the highest id wins at once", &[])
 }
 
-fn unanswered(story: &mut Story) -> Outcome {
-    let mut scene = Scene::new(2, story);
+fn unanswered(scene: &mut Scene) -> Outcome {
     scene.campaign().must_send("a candidate asks every higher id", &ASKS)?;
     scene.wait(ELECTION_TIMEOUT_MS - MARGIN).must_send("the higher ids get time to answer", &[])?;
     scene.wait(2 * MARGIN).must_win("a candidate without an answer wins", &[])
 }
 
-fn answered(story: &mut Story) -> Outcome {
-    let mut scene = Scene::new(2, story);
+fn answered(scene: &mut Scene) -> Outcome {
     scene.campaign().wait(ELECTION_TIMEOUT_MS / 2).receive(3, ElectionOk);
     scene.wait(2 * ELECTION_TIMEOUT_MS - MARGIN);
     scene.must_send("after an answer, a candidate waits twice as long", &[])?;
@@ -160,38 +239,36 @@ fn answered(story: &mut Story) -> Outcome {
     scene.wait(ELECTION_TIMEOUT_MS + MARGIN).must_win("a candidate without an answer wins", &[])
 }
 
-fn asked(story: &mut Story) -> Outcome {
-    let mut scene = Scene::new(2, story);
+fn asked(scene: &mut Scene) -> Outcome {
     scene.receive(3, Election).must_send("only a lower id gets an answer", &[])?;
     let wanted = [(1, ElectionOk), (3, Election), (4, Election)];
     scene.receive(1, Election).must_send("a node that is asked answers and campaigns", &wanted)?;
     scene.receive(1, Election).must_send("a candidate only answers", &[(1, ElectionOk)])
 }
 
-fn asked_at_the_top(story: &mut Story) -> Outcome {
-    let mut scene = Scene::new(4, story);
+fn asked_at_the_top(scene: &mut Scene) -> Outcome {
     scene
         .receive(1, Election)
         .must_win("the highest id answers, and then wins", &[(1, ElectionOk)])?;
     scene.receive(2, Election).must_send("a leader only answers", &[(2, ElectionOk)])
 }
 
-fn terms(story: &mut Story) -> Outcome {
-    let mut scene = Scene::new(2, story);
-    scene.campaign().receive(3, Coordinator(5));
-    scene.must_follow("a node takes the term of its leader", Some((3, 5)))?;
+fn terms(scene: &mut Scene) -> Outcome {
+    let (old, term) = (scene.term + 4, scene.term + 5);
+    scene.campaign().receive(3, Coordinator(term));
+    scene.must_follow("a node takes the term of its leader", Some((3, term)))?;
     scene.wait(ELECTION_TIMEOUT_MS + MARGIN).must_send("a leader ends the election", &[])?;
-    scene.receive(4, Heartbeat(4)).must_follow("an old term is ignored", Some((3, 5)))?;
+    scene.receive(4, Heartbeat(old)).must_follow("an old term is ignored", Some((3, term)))?;
     scene.campaign().must_follow("a candidate forgets its leader", None)?;
-    scene.receive(3, Heartbeat(5)).must_follow("the same term is accepted", Some((3, 5)))?;
-    scene.campaign().receive(4, Heartbeat(4)).wait(ELECTION_TIMEOUT_MS + MARGIN);
-    scene.must_follow("an old term ends no election", Some((2, 6)))
+    scene.receive(3, Heartbeat(term)).must_follow("the same term is accepted", Some((3, term)))?;
+    scene.campaign().receive(4, Heartbeat(old)).wait(ELECTION_TIMEOUT_MS + MARGIN);
+    scene.must_follow("an old term ends no election", Some((2, term + 1)))
 }
 
-fn numbers(story: &mut Story) -> Outcome {
-    let (mut scene, mut log) = (Scene::new(4, story), Vec::new());
-    scene.receive(3, Coordinator(6)).campaign();
-    for next in [1, 2, 3].map(|seq_no| entry(seq_no, 7)) {
+fn numbers(scene: &mut Scene) -> Outcome {
+    let (term, mut log) = (scene.term + 7, Vec::new());
+    scene.receive(3, Coordinator(term - 1)).campaign();
+    for next in [1, 2, 3].map(|count| scene.next(count, term)) {
         let copies = [1, 2, 3].map(|id| (id, SeqChat(next.clone())));
         scene.receive(1, Chat(1, next.text.clone()));
         scene.must_send("a text gets the next number", &copies)?;
@@ -201,30 +278,34 @@ fn numbers(story: &mut Story) -> Outcome {
     Ok(())
 }
 
-/// Each entry arrives `copies` times, in any order.
+/// Each entry arrives `copies` times, in any order. Those of the past have arrived once already.
 fn shuffled(seed: usize, copies: usize, story: &mut Story) -> Outcome {
-    let log: Vec<_> = (1..=2 + seed as u64 % 5).map(|seq_no| entry(seq_no, 1)).collect();
+    let mut scene = Scene::new(2, past_of(seed), story)?;
+    let (term, earlier) = (scene.term + 1, scene.log.clone());
+    let log: Vec<_> = (1..=2 + seed as u64 % 5).map(|count| scene.next(count, term)).collect();
     let mut arrivals: Vec<_> = log.iter().cycle().take(copies * log.len()).collect();
+    arrivals.extend(earlier.iter().filter(|_| copies > 1));
     Rng::with_seed(seed as u64).shuffle(&mut arrivals);
-    let mut scene = Scene::new(2, story);
-    scene.receive(4, Coordinator(1));
+    scene.receive(4, Coordinator(term));
     for (index, &next) in arrivals.iter().enumerate() {
         let ready = log.iter().take_while(|it| arrivals[..=index].contains(it)).count();
-        let property = if arrivals[..index].contains(&next) {
+        let property = if arrivals[..index].contains(&next) || earlier.contains(next) {
             "an entry that arrives again is not delivered again: each is delivered once"
         } else {
-            "an entry is delivered as soon as all before it are"
+            DELIVERED
         };
         scene.receive(4, SeqChat(next.clone())).must_have(property, &log[..ready])?;
     }
     Ok(())
 }
 
-fn replaced_leader(story: &mut Story) -> Outcome {
-    let (mut scene, property) = (Scene::new(2, story), "a replaced leader's entries are ignored");
-    scene.receive(3, Coordinator(2)).receive(4, SeqChat(entry(1, 1))).must_have(property, &[])?;
-    scene.receive(4, SeqChat(entry(2, 1))).receive(3, SeqChat(entry(1, 2)));
-    scene.must_have(property, &[entry(1, 2)])?;
-    scene.campaign().receive(3, SeqChat(entry(2, 2)));
-    scene.must_have("an entry of the node's own term counts", &[entry(1, 2), entry(2, 2)])
+fn replaced_leader(scene: &mut Scene) -> Outcome {
+    let (term, property) = (scene.term + 2, "a replaced leader's entries are ignored");
+    let [old, new] = [term - 1, term].map(|term| [1, 2].map(|count| scene.next(count, term)));
+    scene.receive(3, Coordinator(term)).receive(4, SeqChat(old[0].clone()));
+    scene.must_have(property, &[])?;
+    scene.receive(4, SeqChat(old[1].clone())).receive(3, SeqChat(new[0].clone()));
+    scene.must_have(property, &new[..1])?;
+    scene.campaign().receive(3, SeqChat(new[1].clone()));
+    scene.must_have("an entry of the node's own term counts", &new)
 }
