@@ -37,6 +37,9 @@ class Grader(unittest.TestCase):
     def test_a_late_snapshot_and_a_second_no_op_name_their_rules(self):
         self.assertEqual(judge_all("simulation (compares-a-snapshot|wins-again)|replication wins-again"), [True] * 3)
 
+    def test_half_a_record_fails_a_raft_that_reads_it_or_appends_to_it(self):
+        self.assertEqual(judge_all("half-a-record"), [True] * 2)
+
     def test_the_traffic_of_our_raft_is_the_measured_one_and_more_traffic_passes(self):
         command = [GRADER, "raft", "simulation", "--seeds", "1", "--json", "--program", GRADER.with_name("textbook-raft")]
         traffic = json.loads(subprocess.check_output(command, cwd=self.folder))["traffic"]

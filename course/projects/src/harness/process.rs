@@ -81,6 +81,23 @@ impl Process {
         self.signal(if is_paused { "STOP" } else { "CONT" })
     }
 
+    /// Lets none of its files grow beyond `bytes` while `meanwhile` runs, and then kills it.
+    ///
+    /// The system cuts a write at the limit, and answers the next one with a signal or an error.
+    pub(super) fn kill_at_file_size(self, bytes: u64, meanwhile: impl FnOnce(&mut Process)) {
+        // The limit holds for its output too. So that file begins anew, and is put together afterwards.
+        let (output, mut process) = (self.output.clone(), self);
+        let earlier = fs::read(&output).unwrap_or_default();
+        let _ = File::create(&output);
+        let limit = |id| shell(&format!("prlimit --pid {id} --core=0 --fsize={bytes}"));
+        if process.family().into_iter().filter_map(limit).count() == 0 {
+            eprintln!("Without the program prlimit of Linux, the grader cannot cut a write.");
+        }
+        meanwhile(&mut process);
+        drop(process);
+        let _ = fs::write(&output, [earlier, fs::read(&output).unwrap_or_default()].concat());
+    }
+
     pub(crate) fn check(&mut self, id: &str) -> Outcome {
         if let Ok(Some(status)) = self.child.try_wait() {
             return Err(format!("{id} has ended by itself ({status})."));

@@ -19,6 +19,8 @@ use super::{Actor, Outcome, Protocol, require};
 const PATIENCE: Duration = Duration::from_secs(15);
 /// How long a run may take. With the diagnosis, a stage then ends within a minute.
 const RUN_LIMIT: Duration = Duration::from_secs(48);
+/// How long a server gets to begin a write that is to be cut. No right solution depends on it.
+const WRITE_PATIENCE: Duration = Duration::from_secs(3);
 
 pub(crate) struct Run<M: Protocol> {
     program: Vec<String>,
@@ -133,6 +135,27 @@ impl<M: Protocol> Run<M> {
             return result;
         }
         result.map(|()| self.note_kill(id))
+    }
+
+    /// Cuts the write that `provoke` causes when its file has `bytes`, and kills the server.
+    /// It waits until the server ends, or until `is_over` finds that there is nothing more to cut.
+    pub(crate) fn kill_in_write(
+        &self,
+        id: &str,
+        bytes: u64,
+        provoke: impl FnOnce(),
+        is_over: impl Fn() -> bool,
+    ) {
+        self.trace.note(format!("a write of {id} is cut when its file has {bytes} bytes"));
+        let process = self.servers.borrow_mut().remove(id).expect("it runs");
+        process.kill_at_file_size(bytes, |process| {
+            provoke();
+            let start = Instant::now();
+            while !process.has_ended() && !is_over() && start.elapsed() < WRITE_PATIENCE {
+                thread::sleep(Duration::from_millis(10));
+            }
+        });
+        self.note_kill(id);
     }
 
     /// Suspends a server while `meanwhile` runs. Windows has no signal for that, so it gets a cut.

@@ -151,5 +151,11 @@ fn repair(run: &Run) -> Outcome {
             is_right,
             format!("dave has received {seen:?}. A restarted server gets the history by SYNC."),
         )
-    })
+    })?;
+
+    run.cite("6.1").trace.note("alice returns to the restarted n1, and counts on");
+    let back = chat("alice", "Back", &[("alice", 2), ("bob", 1), ("carol", 1)]);
+    client(run, "alice", "n1")?.send(&back);
+    let rule = "A client's next count follows the room's clock, wherever that came from.";
+    sees(run, &bob, &["West", "East", "Both", "Back"], rule)
 }

@@ -6,7 +6,7 @@ use std::{iter, thread};
 use super::message::Direction::{self, Left, Right};
 use super::message::ElectionMessage::{self, Leader, Probe, Reply};
 use super::message::{Discovery, Election, Message, MessageType};
-use super::steps::{LOBBY, THREE, Udp, peer, start};
+use super::steps::{LOBBY, THREE, Udp, peer, returning_peer, start};
 use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
 
@@ -134,7 +134,12 @@ fn candidate(run: &Run) -> Outcome {
         count += iter::from_fn(|| has(&n1, &won).then_some(())).count();
         count < 30
     })?;
-    led(run.cite("5.9"), &[&THREE])
+    led(run.cite("5.9"), &[&THREE])?;
+
+    run.cite("5.1").trace.note("n1 disconnects, and connects again");
+    n1.close();
+    let (n1, _) = returning_peer(run, "n1", "n3")?;
+    gets(run, &n1, probe("n3", 0, 1, Right), "In a new ring, a former leader begins phase 0.")
 }
 
 fn claim(id: &str, ring: String) -> String {

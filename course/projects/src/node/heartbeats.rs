@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::message::{Heartbeat, MessageType, NodeType};
 use super::steps::{
-    LOBBY, THREE, Udp, announcement, client, knock, mesh, peer, silent_peer, start,
+    LOBBY, THREE, Udp, announcement, client, knock, mesh, peer, returning_peer, silent_peer, start,
 };
 use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
@@ -20,6 +20,7 @@ pub(super) const STAGE: Stage = Stage {
         ),
         ("4.2", "a silent server is given up after 3 s, and a silent client after 10 s", silent),
         ("3.6 and 4.2", "a server that was paused for too long connects again", paused),
+        ("4.2", "a server that returns gets a new timer", returns),
     ],
 };
 
@@ -64,6 +65,18 @@ fn silent(run: &Run) -> Outcome {
     let (n1, alice) = (silent_peer(run, "n1", "n2")?, knock(run, "alice", "n2", LOBBY)?);
     given_up(&n1, Duration::from_secs(3))?;
     given_up(&alice, Duration::from_secs(10))
+}
+
+fn returns(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    let first = silent_peer(run, "n1", "n2")?;
+    run.until("n2 keeps the connection of the silent n1.", || first.is_closed())?;
+    run.trace.note("n1 connects again, and stays silent again");
+    let (second, since) = returning_peer(run, "n1", "n2")?;
+    run.until("n2 gives up n1 only the first time.", || second.is_closed())?;
+    let waited = since.elapsed();
+    let complaint = format!("n2 gives up n1 after {waited:.1?}. Each connection has a new timer.");
+    require(waited >= Duration::from_millis(2400), complaint)
 }
 
 fn paused(run: &Run) -> Outcome {

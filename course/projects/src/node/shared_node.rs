@@ -45,7 +45,15 @@ fn rooms(run: &Run) -> Outcome {
     run.cite("2.7").trace.note("carol, the last member, dies");
     carol.close();
     run.during(500, "n1 closes the connection of bob.", || !bob.is_closed())?;
-    sees(run, &client(run, "dave", "n1")?, &["Café?", "Bob?"], "An empty room keeps its history.")
+    sees(run, &client(run, "dave", "n1")?, &["Café?", "Bob?"], "An empty room keeps its history.")?;
+
+    run.cite("2.3").trace.note("alice returns, and counts on");
+    request(run, &alice, JoinRoom, LOBBY)?;
+    let third = chat("alice", "Back", &[("alice", 3)]);
+    alice.send(&third);
+    let complaint =
+        "alice's third message is not delivered. The room's clock outlives its members.";
+    run.wait(complaint, || alice.take(|m| *m == third)).map(drop)
 }
 
 fn refusals(run: &Run) -> Outcome {

@@ -1,6 +1,7 @@
 //! The steps of which the scenarios of the first project consist.
 
 use std::net::UdpSocket;
+use std::time::Instant;
 
 use super::message::{Discovery, Heartbeat, Message, MessageType, NodeType, ServerInfo};
 use super::{Actor, Run};
@@ -111,6 +112,22 @@ pub(super) fn silent_peer(run: &Run, id: &str, server: &str) -> Outcome<Actor> {
 
 pub(super) fn peer(run: &Run, id: &str, server: &str) -> Outcome<Actor> {
     silent_peer(run, id, server).inspect(|peer| keep_alive(peer, NodeType::Server))
+}
+
+/// Connects the lower id `id` again, and sends no heartbeats. The server may refuse that until it has
+/// noticed the end of the old connection. Also returns when the accepted attempt began.
+pub(super) fn returning_peer(run: &Run, id: &str, server: &str) -> Outcome<(Actor, Instant)> {
+    let mut attempt: Option<(Actor, Instant)> = None;
+    run.eventually(|| {
+        if attempt.as_ref().is_none_or(|(peer, _)| peer.is_closed()) {
+            let (since, peer) = (Instant::now(), run.connect(id, server)?);
+            peer.send(&announcement(run, id));
+            attempt = Some((peer, since));
+        }
+        let is_beat = |m: &Message| m.message_type == MessageType::Heartbeat;
+        let accepted = attempt.clone().filter(|(peer, _)| peer.take(is_beat).is_some());
+        accepted.ok_or(format!("{server} sends no heartbeat to {id}, which has connected again."))
+    })
 }
 
 /// A message in the lobby.

@@ -28,6 +28,7 @@ pub(super) const STAGE: Stage = Stage {
         ("1.3", "a granted vote delays a campaign", timers::granted_votes),
         ("1.3", "heartbeats delay a campaign", timers::heartbeats),
         ("1.3", "each timeout is random", timers::random),
+        ("1.1 and 1.6", "a former leader votes, and needs a new majority", former_leader),
     ],
 };
 
@@ -107,6 +108,26 @@ fn majority<const SIZE: usize>(run: &Run) -> Outcome {
         "n1 still leads. A higher term in any message ends its own, also in an answer.",
         || !leads(),
     )
+}
+
+fn former_leader(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &FIVE)?;
+    let between = puppets.elect(&["n2", "n3"])?.saturating_add(100);
+    // From stage 2 on, n1 has a no-op.
+    let is_granted = puppets.vote("n4", between, (1, between - 1))?.1;
+    run.require("1.1", is_granted, "n1 has led, and refuses the first candidate of a new term.")?;
+    let term = run.cite("1.4").wait("n1 has led, and does not campaign again.", || {
+        puppets.campaigns().pop().filter(|term| *term > between)
+    })?;
+    puppets.tell("n4", Body::Vote { term, granted: true })?;
+    run.cite("1.6").during(500, "n1 has kept the votes with which it won before.", || {
+        !status(run, "n1").is_ok_and(|(_, leader)| leader.as_deref() == Some("n1"))
+    })?;
+    let term = puppets.elect(&["n4", "n5"])?;
+    run.cite("1.7").until("n1 leads a second time, and does not repeat APPEND_ENTRIES.", || {
+        let is_new = |body: &&Body| matches!(body, Body::AppendEntries(new) if new.term >= term);
+        puppets.received("n2").iter().filter(is_new).count() > 2
+    })
 }
 
 fn loser(run: &Run) -> Outcome {

@@ -7,7 +7,7 @@ use std::{slice, thread};
 use super::message::Body;
 use super::puppets::{Puppets, append_entries, entry, request_vote};
 use super::steps::{
-    THREE, Writer, agree, leader, restart, restart_at_rest, shows, start, status, without,
+    THREE, Writer, agree, leader, restart, restart_at_rest, shows, start, status, texts, without,
 };
 use super::{Run, Stage};
 use crate::checks::history::Point;
@@ -29,6 +29,7 @@ pub(super) const STAGE: Stage = Stage {
         ("3.2", "entries are on disk before they are acknowledged", entries_first),
         ("3.2", "a leader's own entries survive a restart", leaders_log),
         ("3.3", "a kill in the middle of a write loses nothing older", interrupted_write),
+        ("3.3", "half a record neither stops a restart nor spoils later ones", half_a_record),
     ],
 };
 
@@ -212,11 +213,50 @@ fn interrupted_write(run: &Run) -> Outcome {
     Ok(())
 }
 
+/// Cuts the write of a long entry, wherever n1 puts it. The entry is full of characters of four bytes,
+/// and each round cuts at another offset, so that half a character remains too.
+fn half_a_record(run: &Run) -> Outcome {
+    let (puppets, long) = (Puppets::start(run, &THREE)?, "🦀".repeat(1000));
+    let (mut last, mut expected) = ((1, 100), vec!["a"]);
+    puppets.append("n2", 100, (0, 0), &[entry(100, 1, "a")], 0)?;
+    let explain = |error| {
+        format!(
+            "{error} A kill has cut a write. At the start, remove half a record from the end of \
+             the file, before you append to it. Rewrite no file in place."
+        )
+    };
+    for round in 1..=3 {
+        let (term, seq) = (round * 1000, round * 2);
+        let cut = [entry(term, seq, &long)];
+        let largest = file_sizes(&run.folder.join("n1")).into_iter().max().unwrap_or(0);
+        puppets.kill_in_write(append_entries(term, last, &cut, 0), largest + 1500 + round)?;
+        // The second restart shows whether the next records were glued to the half one.
+        let entries = [cut[0].clone(), entry(term + 100, seq + 1, "b")];
+        for (term, entries) in [(term + 100, &entries[..]), (term + 200, &[])] {
+            run.kill("n1");
+            start(run, &["n1"], &THREE).map_err(explain)?;
+            let end = puppets.append("n2", term, last, entries, 0).map_err(explain)?;
+            let lost = || explain("n1 has lost entries that it had acknowledged.".into());
+            last = (end.ok_or_else(lost)?, round * 1000 + 100);
+            // Even a late save ends in this time. Other scenarios are about that mistake.
+            run.idle(300)?;
+        }
+        expected.extend([&long, "b"]);
+    }
+    puppets.append("n2", 4000, last, &[], last.0)?;
+    let complaint = explain("n1 does not show the entries as they were sent.".into());
+    run.eventually(|| require(texts(run, "n1")? == expected, &complaint))
+}
+
 pub(super) fn bytes_in(folder: &Path) -> usize {
+    file_sizes(folder).into_iter().sum::<u64>() as usize
+}
+
+pub(super) fn file_sizes(folder: &Path) -> Vec<u64> {
     let files = folder.read_dir().into_iter().flatten().flatten();
-    let bytes = files.filter_map(|file| {
+    let sizes = files.filter_map(|file| {
         let metadata = file.metadata().ok()?;
-        Some(if metadata.is_dir() { bytes_in(&file.path()) } else { metadata.len() as usize })
+        Some(if metadata.is_dir() { file_sizes(&file.path()) } else { vec![metadata.len()] })
     });
-    bytes.sum()
+    sizes.flatten().collect()
 }

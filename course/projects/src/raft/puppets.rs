@@ -9,6 +9,7 @@ use std::net::{TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
 use super::message::{AppendEntries, Body, Entry, Message, Post};
+use super::persistence::file_sizes;
 use super::steps::{confirms, send, start, status};
 use super::{Actor, Run};
 use crate::checks::history::{Point, end_of};
@@ -128,6 +129,16 @@ impl Puppets<'_> {
                 }
             },
         )
+    }
+
+    /// Sends a request of n2 once, cuts the write that it causes at `bytes`, and kills n1.
+    ///
+    /// An answer does not count, because a program may notice the cut, and no rule covers that.
+    pub(super) fn kill_in_write(&self, request: Body, bytes: u64) -> Outcome {
+        let (connection, folder) = (self.run.connection("n2", "n1")?, self.run.folder.join("n1"));
+        let provoke = || connection.send(&Message { from: "n2".into(), body: request });
+        self.run.kill_in_write("n1", bytes, provoke, || file_sizes(&folder).contains(&bytes));
+        Ok(())
     }
 
     /// Asks for a vote. `last` is an index and a term. Returns the answer's term, and the vote.

@@ -4,7 +4,7 @@
 
 use super::message::Body;
 use super::puppets::{Puppets, entry};
-use super::steps::{FIVE, THREE, Writer, call, leader, send, start, without};
+use super::steps::{FIVE, THREE, Writer, call, leader, restart_at_rest, send, start, without};
 use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
 
@@ -17,6 +17,7 @@ pub(super) const STAGE: Stage = Stage {
         ("6.6 and 6.7", "a new leader reads only after its no-op is committed", new_leader),
         ("6.1", "a leader that steps down refuses its waiting reads", deposed),
         ("6.1 to 6.7", "a leader that is cut off shows no stale chat", cut_off),
+        ("6.5 to 6.7", "a leader reads anew in its next term, and after a restart", leads_again),
     ],
 };
 
@@ -40,8 +41,13 @@ fn follower(run: &Run) -> Outcome {
     require(probe("n3", 150, 7)? == 0, "n1 must refuse the PROBE of an old term with the round 0.")
 }
 
-/// Sends n1 a `READ_LATEST`, and waits until each follower gets a round above `earlier`.
-fn read(run: &Run, puppets: &Puppets, name: &str, earlier: u64) -> Outcome<(Actor, u64)> {
+/// Sends n1 a `READ_LATEST`, and waits until each follower gets a round above `earlier` in `term`.
+fn read(
+    run: &Run,
+    puppets: &Puppets,
+    name: &str,
+    (term, earlier): (u64, u64),
+) -> Outcome<(Actor, u64)> {
     let client = send(run, name, "n1", Body::ReadLatest { after: 0 })?;
     let complaint = format!("n1 starts no new round of PROBE for {name}'s read.");
     let round = run.cite("6.3").eventually(|| {
@@ -52,15 +58,15 @@ fn read(run: &Run, puppets: &Puppets, name: &str, earlier: u64) -> Outcome<(Acto
                 "n1 leads, and answers {name} with NOT_LEADER. The read must wait."
             )));
         }
-        let round = probes(puppets, "n3").into_iter().max().filter(|round| *round > earlier);
+        let round = probes(puppets, term).into_iter().max().filter(|round| *round > earlier);
         round.map(Ok).ok_or_else(|| complaint.clone())
     })??;
     Ok((client, round))
 }
 
-fn probes(puppets: &Puppets, id: &str) -> Vec<u64> {
-    let rounds = puppets.received(id).into_iter().filter_map(|body| match body {
-        Body::Probe { round, .. } => Some(round),
+fn probes(puppets: &Puppets, since_term: u64) -> Vec<u64> {
+    let rounds = puppets.received("n3").into_iter().filter_map(|body| match body {
+        Body::Probe { term, round } if term >= since_term => Some(round),
         _ => None,
     });
     rounds.collect()
@@ -78,9 +84,9 @@ fn rounds(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &FIVE)?;
     let term = puppets.lead(&["n2", "n3"])?;
     let answer = |id, round| puppets.tell(id, Body::Probed { term, round });
-    let (bob, first) = read(run, &puppets, "bob", 0)?;
+    let (bob, first) = read(run, &puppets, "bob", (term, 0))?;
     run.until("n1 does not repeat a PROBE that has no answer.", || {
-        probes(&puppets, "n3").len() > 1
+        probes(&puppets, term).len() > 1
     })?;
     ["n2", "n2"].into_iter().try_for_each(|id| answer(id, first))?;
     answer("n3", 0)?;
@@ -88,12 +94,12 @@ fn rounds(run: &Run) -> Outcome {
     ["n2", "n3"].into_iter().try_for_each(|id| puppets.acknowledge(id, term, 2))?;
     run.cite("6.5").idle(TEMPTATION_MILLIS)?;
 
-    let (carol, second) = read(run, &puppets, "carol", first)?;
+    let (carol, second) = read(run, &puppets, "carol", (term, first))?;
     answer("n3", first)?;
     gets(run.cite("6.5"), &bob, &["Hi"], "Three of five servers have answered his round.")?;
     run.idle(TEMPTATION_MILLIS)?;
 
-    let (dave, third) = read(run, &puppets, "dave", second)?;
+    let (dave, third) = read(run, &puppets, "dave", (term, second))?;
     for (id, round) in [("n2", third), ("n2", first), ("n5", third)] {
         answer(id, round)?;
         run.cite("6.5").idle(100)?;
@@ -108,7 +114,7 @@ fn new_leader(run: &Run) -> Outcome {
     puppets.append("n3", 100, (0, 0), &[entry(100, 1, "a"), entry(100, 2, "b")], 1)?;
     let term = puppets.elect(&["n2"])?;
     puppets.follow("n2", term, 2, 3)?;
-    let (bob, round) = read(run, &puppets, "bob", 0)?;
+    let (bob, round) = read(run, &puppets, "bob", (term, 0))?;
     puppets.tell("n2", Body::Probed { term, round })?;
     run.cite("6.6").idle(TEMPTATION_MILLIS)?;
     puppets.acknowledge("n2", term, 3)?;
@@ -130,9 +136,31 @@ fn is_refused(run: &Run, client: &Actor) -> Outcome {
 fn deposed(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     let term = puppets.lead(&["n2"])?;
-    let (bob, _) = read(run, &puppets, "bob", 0)?;
+    let (bob, _) = read(run, &puppets, "bob", (term, 0))?;
     puppets.tell("n2", Body::Probed { term: term.saturating_add(100), round: 0 })?;
     is_refused(run, &bob)
+}
+
+fn leads_again(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &THREE)?;
+    let mut term = puppets.lead(&["n2"])?;
+    for (name, last) in [("bob", 2), ("carol", 3), ("dave", 4)] {
+        if last > 2 {
+            let between = term.saturating_add(100);
+            puppets.append("n3", between, (last - 1, term), &[], 0)?;
+            if last == 4 {
+                restart_at_rest(run)?;
+            }
+            term = puppets.elect(&["n2"])?;
+            puppets.follow("n2", term, last - 1, last)?;
+            puppets.acknowledge("n2", term, last)?;
+        }
+        let (client, round) = read(run, &puppets, name, (term, 0))?;
+        run.cite("6.5").idle(TEMPTATION_MILLIS)?;
+        puppets.tell("n2", Body::Probed { term, round })?;
+        gets(run, &client, &["Hi"], "Two of three servers have answered the round.")?;
+    }
+    Ok(())
 }
 
 fn cut_off(run: &Run) -> Outcome {

@@ -33,6 +33,7 @@ pub(super) const STAGE: Stage = Stage {
             "a cluster catches up and restarts, and a repeat keeps its position",
             cluster,
         ),
+        ("7.4", "a kill in the middle of a snapshot loses nothing", half_a_snapshot),
     ],
 };
 
@@ -143,6 +144,29 @@ fn restarts(run: &Run) -> Outcome {
     let is_kept = puppets.append("n2", 500, (14, 400), &[], 14)?.is_some();
     run.require("7.3", is_kept, "n1 has lost the entries after its snapshot.")?;
     ends(run.cite("7.4"), "n1", (12, 11), "Apply exactly the entries after the snapshot.")
+}
+
+/// A commit makes n1 take a snapshot, whose write is cut. The second one would replace the first.
+fn half_a_snapshot(run: &Run) -> Outcome {
+    /// Less than any snapshot, and enough for an empty log.
+    const CUT_BYTES: u64 = 100;
+    let (puppets, log) = (Puppets::start(keeping(run), &THREE)?, log(12));
+    let explain = |error| {
+        format!(
+            "{error} A kill has cut the write of a snapshot. Keep the old state until the new one is whole."
+        )
+    };
+    for (term, from, to) in [(100, 0, 6), (1000, 6, 12)] {
+        let previous = (from, if from == 0 { 0 } else { 100 });
+        puppets.append("n2", term, previous, &log[from..to], from)?;
+        run.idle(300)?;
+        puppets.kill_in_write(append_entries(term, (to, 100), &[], to), CUT_BYTES)?;
+        start(run, &["n1"], &THREE).map_err(explain)?;
+        let end = puppets.append("n2", term + 100, (to, 100), &[], to).map_err(explain)?;
+        require(end.is_some(), explain("n1 has lost entries that it had acknowledged.".into()))?;
+        ends(run, "n1", (to, to as u64 - 1), "").map_err(explain)?;
+    }
+    Ok(())
 }
 
 fn sends(run: &Run) -> Outcome {
