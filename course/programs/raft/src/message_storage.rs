@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use crate::message::Post;
 
 /// The most messages in one answer, so that it fits a frame.
-const PAGE_MAX: usize = 32;
+pub(crate) const PAGE_MAX: usize = 32;
 
 /// A client, and its number for the message.
 pub(crate) type PostId = (String, u64);

@@ -12,6 +12,7 @@ use fastrand::Rng;
 
 use crate::consensus::{Durable, Raft, Settings};
 use crate::message::{Body, Entry, Message};
+use crate::message_storage::PostId;
 use crate::node::Node;
 
 /// All times are ticks of this length.
@@ -21,7 +22,7 @@ const FAULTS_END: u32 = 3000;
 const RUN_END: u32 = 4000;
 const CLIENTS: usize = 3;
 
-/// Servers and clients are named by their index.
+/// Servers and clients are named by their index. Each read has a client of its own, from [`CLIENTS`] on.
 #[derive(Clone)]
 enum Packet {
     Peer { from: usize, to: usize, body: Body },
@@ -54,6 +55,16 @@ struct Call {
     called: u32,
     returned: u32,
     position: usize,
+    post: PostId,
+}
+
+/// A read as its client saw it.
+#[derive(Debug, PartialEq)]
+struct Read {
+    called: u32,
+    after: usize,
+    /// When the messages arrived, and which. A read that got none has no effect, and is not repeated.
+    answer: Option<(u32, Vec<PostId>)>,
 }
 
 #[derive(Default)]
@@ -70,12 +81,17 @@ struct World {
     leaders: BTreeMap<u64, usize>,
     committed: Vec<Entry>,
     history: Vec<Call>,
+    reads: Vec<Read>,
     crashes: usize,
 }
 
 impl World {
     /// Plays one run with three, four or five servers. It panics if a promise of Raft is broken.
     fn run(seed: u64) -> World {
+        World::run_with(seed, |after| Body::ReadLatest { after })
+    }
+
+    fn run_with(seed: u64, read: fn(usize) -> Body) -> World {
         let machines = (0..3 + seed % 3).map(|_| Machine::default()).collect();
         let mut world = World { seed, rng: Rng::with_seed(seed), machines, ..World::default() };
         for now in 0..RUN_END {
@@ -86,6 +102,9 @@ impl World {
             }
             (0..world.machines.len()).for_each(|id| world.step_machine(id));
             (0..CLIENTS).for_each(|id| world.step_client(id));
+            if now % 10 == 0 {
+                world.start_read(read);
+            }
         }
         assert!(
             world.clients.iter().all(|c| c.seq > 0 && c.called.is_none()),
@@ -147,12 +166,17 @@ impl World {
                 }
             }
             Packet::Answer { client, body: Body::Posted { seq, position } } => {
-                let client = &mut self.clients[client];
+                let (post, client) = ((client.to_string(), seq), &mut self.clients[client]);
                 if let Some(called) = client.called.take_if(|_| seq == client.seq) {
-                    self.history.push(Call { called, returned: self.now, position });
+                    self.history.push(Call { called, returned: self.now, position, post });
                     client.sends_at = self.now + self.rng.u32(1..40);
                 }
             }
+            Packet::Answer { client, body: Body::Messages { posts } } => {
+                let posts = posts.into_iter().map(|post| (post.client, post.seq)).collect();
+                self.reads[client - CLIENTS].answer.get_or_insert((self.now, posts));
+            }
+            Packet::Answer { client: CLIENTS.., .. } => {}
             Packet::Answer { client, .. } => self.clients[client].sends_at = self.now,
         }
     }
@@ -252,6 +276,14 @@ impl World {
         }
     }
 
+    /// Asks any server for the last confirmed messages and all later ones. So a replaced leader is asked too.
+    fn start_read(&mut self, read: fn(usize) -> Body) {
+        let (client, to) = (CLIENTS + self.reads.len(), self.rng.usize(..self.machines.len()));
+        let after = self.history.len().saturating_sub(4);
+        self.reads.push(Read { called: self.now, after, answer: None });
+        self.send(Packet::Request { client, to, body: read(after) });
+    }
+
     fn step_client(&mut self, id: usize) {
         let client = &mut self.clients[id];
         match client.called {
@@ -275,5 +307,6 @@ fn clusters_agree_and_recover_under_crashes_and_cuts() {
 
 #[test]
 fn a_seed_determines_its_run() {
-    assert_eq!(World::run(7).history, World::run(7).history);
+    let [one, other] = [7, 7].map(World::run);
+    assert_eq!((one.history, one.reads), (other.history, other.reads));
 }
