@@ -39,8 +39,7 @@ pub(crate) struct Bench {
 impl Bench {
     /// Waits until no other grading runs.
     pub(crate) fn lock(root: &Path) -> Result<Bench> {
-        let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
-        let folder = path::absolute(target.join("course"))?;
+        let folder = folder(root)?;
         fs::create_dir_all(&folder)?;
         let lock = File::create(folder.join("lock"))?;
         lock.lock()?;
@@ -153,8 +152,14 @@ impl Bench {
     }
 }
 
+/// The folder of the [`Bench`].
+pub(crate) fn folder(root: &Path) -> Result<PathBuf> {
+    let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
+    Ok(path::absolute(target.join("course"))?)
+}
+
 /// Does `work`, and says every ten seconds that it is still `doing` so.
-fn with_progress<T>(doing: &str, work: impl FnOnce() -> T) -> T {
+pub(crate) fn with_progress<T>(doing: &str, work: impl FnOnce() -> T) -> T {
     thread::scope(|scope| {
         let ((_working, done), start) = (mpsc::channel::<()>(), Instant::now());
         scope.spawn(move || {

@@ -5,6 +5,7 @@
 //! the real sources nor the student's copy is ever written to.
 
 mod check;
+mod class;
 mod grading;
 mod handout;
 mod lab;
@@ -27,6 +28,7 @@ const USAGE: &str = "\
 usage: make labs
        make lab LAB=NAME
        make grade LAB=NAME [FROM=FOLDER] [JSON=1] [REPLAY=STAGE:RUN]
+       make grade-class FROM=FOLDER [TASKS=\"NAME ...\"] [TO=FOLDER] [LIMIT=SECONDS]
        make labs-check [LAB=NAME]
        make handout [TO=FOLDER]
        make projects-check [ROUNDS=NUMBER]";
@@ -59,6 +61,7 @@ fn run(args: &[&str]) -> Result<bool> {
         ["list"] => labs.iter().for_each(|lab| println!("{:<18}{}", lab.name, lab.title)),
         ["start", name] => println!("{}", start(root, find(name)?)?),
         ["grade", name, ref options @ ..] => return grade(root, find(name)?, options),
+        ["grade-class", ref options @ ..] => return class::grade(root, &labs, options),
         ["check"] | ["check", ""] => return check::check(root, labs.iter()),
         ["check", name] => return check::check(root, [find(name)?].into_iter()),
         ["check-projects", rounds, ref all @ ..] if matches!(all, [] | ["--all"]) => {

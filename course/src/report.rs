@@ -30,7 +30,7 @@ impl Verdict {
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 pub(crate) struct StageReport {
     pub(crate) name: String,
     pub(crate) checks: String,
@@ -41,7 +41,7 @@ pub(crate) struct StageReport {
     pub(crate) output: String,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(crate) lab: String,
     pub(crate) passed: bool,
