@@ -1,6 +1,7 @@
-//! Packs a run into a text for the page's address: a checksum, a dot, and the run's lines in Base64.
+//! Packs a run into a text that is shared, or ends the page's address: a checksum, a dot, and the run's lines in Base64.
 //!
-//! The first line names the story, the step and the seed. Each further line is one move.
+//! The first line names the story, the step and the seed, and may mark a repeat and a played solution.
+//! Each further line is one move.
 
 use data_encoding::BASE64URL_NOPAD;
 
@@ -42,11 +43,11 @@ pub(crate) fn unpack(packed: &str) -> Result<Vec<String>> {
         String::from_utf8(bytes).ok().filter(|run| checksum(run.as_bytes()) == sum)
     };
     let run = decode().ok_or(
-        "This address is damaged: a part is missing or has changed. Copy the whole address again.",
+        "This run is damaged: a part is missing or has changed. Copy its whole text or address again.",
     )?;
     let mut verbs = run.lines().skip(1).map(|line| line.split(' ').next().unwrap_or_default());
     if let Some(verb) = verbs.find(|verb| !MOVES.contains(verb)) {
-        return Err(format!("This address is damaged: `{verb:.20}` is no move."));
+        return Err(format!("This run is damaged: `{verb:.20}` is no move."));
     }
     Ok(run.lines().map(String::from).collect())
 }

@@ -106,13 +106,14 @@ mod tests {
                 solution.match_indices('\n').all(|(end, _)| !is_late(&solution[..end])),
                 "{name}"
             );
-            let miss = match name.as_str().unwrap() {
-                "unsaved-vote" => "wait 1000",
-                "no-consistency-check" => "restart n1\nwait 1000",
-                "old-terms" => "timeout n1\nwait 1000",
+            let misses: &[&str] = match name.as_str().unwrap() {
+                "unsaved-vote" => &["wait 1000"],
+                "no-consistency-check" => &["restart n1\nwait 1000"],
+                // In the second, n1 is down and still has "Pizza", but can never lead again.
+                "old-terms" => &["timeout n1\nwait 1000", "kill n1\nrestart n3\nwait 5000"],
                 _ => continue,
             };
-            assert!(is_late(miss), "{name}");
+            assert!(misses.iter().all(|miss| is_late(miss)), "{name}");
         }
     }
 

@@ -41,6 +41,8 @@ pub struct Playground {
     world: Option<World>,
     /// The rule that the run's challenge is about.
     challenge: Option<Removed>,
+    /// The nodes' states do not keep this, because a restart forgets the commit index.
+    is_pizza_committed: Option<bool>,
 }
 
 impl Playground {
@@ -63,7 +65,7 @@ impl Playground {
             }
             _ => return self.obey(line, &words),
         };
-        self.challenge = challenge;
+        (self.challenge, self.is_pizza_committed) = (challenge, None);
         Ok(self.world.insert(world).report())
     }
 
@@ -83,7 +85,10 @@ impl Playground {
         let mut report = world.obey(line)?;
         if let Some(rule) = self.challenge {
             report["forbidden"] = json!(forbidden);
-            report["late"] = (report["solved"] == false && rule.is_too_late(&world.states)).into();
+            self.is_pizza_committed =
+                self.is_pizza_committed.or(rules::is_pizza_committed(&world.states));
+            let is_late = rule.is_too_late(&world.states, self.is_pizza_committed);
+            report["late"] = (report["solved"] == false && is_late).into();
         }
         Ok(report)
     }

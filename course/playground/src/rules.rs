@@ -58,20 +58,39 @@ impl Removed {
     }
 
     /// Whether the nodes, with these states, have lost what the start of the challenge has prepared.
-    pub(crate) fn is_too_late(self, states: &[Value]) -> bool {
+    /// `is_pizza_committed` says what was first committed at index 2, if anything.
+    pub(crate) fn is_too_late(self, states: &[Value], is_pizza_committed: Option<bool>) -> bool {
         let [n1, n2, n3] = states else { return false };
-        let has_pizza = |node: &Value| node["log"][1]["text"] == "Pizza";
         match self {
             Removed::SavedVote => {
                 let may_win = n3["term"] == 0 || n3["term"] == 1 && n3["role"] == "candidate";
                 !(may_win && n2["term"] == 1 && n2["log"][0].is_null())
             }
             Removed::ConsistencyCheck => !has_pizza(n1),
-            Removed::OwnTermCommit => {
-                let is_safe = has_pizza(n3) || has_pizza(n2) && n2["log"][2].is_object();
-                is_safe || !has_pizza(n1)
-            }
+            // The goal needs a commit of "Pizza" and one of its rival, and each needs a leader that has it.
+            Removed::OwnTermCommit => [true, false].into_iter().any(|is_pizza| {
+                let mut holders = states.iter().filter(|node| has_pizza(node) == is_pizza);
+                is_pizza_committed != Some(is_pizza) && !holders.any(|node| may_lead(node, states))
+            }),
             _ => false,
         }
     }
+}
+
+fn has_pizza(node: &Value) -> bool {
+    node["log"][1]["text"] == "Pizza"
+}
+
+/// Whether the entry at index 2 is "Pizza", if a node shows it as committed.
+pub(crate) fn is_pizza_committed(states: &[Value]) -> Option<bool> {
+    states.iter().find(|node| node["commit"].as_u64() >= Some(2)).map(has_pizza)
+}
+
+/// Whether a Raft node has a log for which a majority would vote.
+fn may_lead(node: &Value, states: &[Value]) -> bool {
+    let rank = |node: &Value| {
+        let log = node["log"].as_array().map_or(&[][..], Vec::as_slice);
+        (log.last().and_then(|entry| entry["term"].as_u64()), log.len())
+    };
+    states.iter().filter(|voter| rank(voter) <= rank(node)).count() > NODES / 2
 }

@@ -1,8 +1,11 @@
 """Chromium solves each challenge with real clicks, and repeats the moves with the rule in place."""
 
+import shutil
 from pathlib import Path
 
-from viewer import END, LEFT, RIGHT, Viewer
+from viewer import END, LEFT, RIGHT, TARGET, Viewer
+
+from tests.harness.browser import ENTER
 
 ROOT = Path(__file__).parents[3]
 CHALLENGES = {file.stem: file.read_text(encoding="utf-8").strip().split("\n\n") for file in (ROOT / "course/playground/challenges").iterdir()}
@@ -69,6 +72,9 @@ class Challenges(Viewer):
 
     def test_taps_solve_a_challenge_on_a_phone(self):
         page = self.open("", is_phone=True)
+        self.assertLessEqual(page.js("return document.documentElement.scrollWidth"), 390)
+        page.click("#front-stories a")
+        page.wait_for("#network text")
         self.point("#challenges", "touch")
         self.solve("hold-back", "touch")
         self.assertLessEqual(page.js("return document.documentElement.scrollWidth"), 390)
@@ -98,6 +104,68 @@ class Challenges(Viewer):
             self.open(look["address"][1:])
             page.wait_for("#advice", advice)
             self.assertEqual(self.look()["picture"], look["picture"])
+
+    def marks(self):
+        self.page.click("#home")
+        self.page.wait_for("#front h1")
+        return self.page.texts("#score, #front em")
+
+    def share(self):
+        self.page.click("#share")
+        self.assertEqual(self.look(), self.press(LEFT))
+        self.page.screenshot("share")
+        text = self.page.js("return document.getElementById('shared-text').value")
+        self.page.click("#shared-close")
+        return text
+
+    def test_the_front_page_lists_everything_and_marks_only_what_the_user_has_solved(self):
+        page = self.open("")
+        page.js("localStorage.clear()")
+        self.assertEqual([len(page.texts("#front-stories a")), len(page.texts("#front-challenges a"))], [len(list((ROOT / "course/playground/stories").iterdir())), len(CHALLENGES)])
+        self.assertEqual(self.press(RIGHT, "d")["address"], "")
+        page.click("[href='#challenge=hold-back']")
+        page.wait_for("#goal", "Goal")
+        page.click("#solution")
+        # The last move by hand does not make the solution one's own.
+        self.press(END, LEFT)
+        self.move(solution("hold-back")[-1], "mouse")
+        page.wait_for("#advice", "Solved by the built-in solution")
+        self.assertEqual(self.marks(), ["0 of 8 solved", "Solution watched"])
+        page.js("history.back()")
+        page.wait_for("#advice", "Solved by the built-in solution")
+        page.click("#return")
+        self.solve("hold-back")
+        self.open("challenge=hold-back")
+        page.click("#solution")
+        self.assertEqual(self.marks(), ["1 of 8 solved", "✓ Solved"])
+        page.screenshot("front")
+
+    def test_a_browser_that_stores_nothing_keeps_the_marks_of_one_visit(self):
+        page = self.open("challenge=hold-back")
+        page.js("Object.defineProperty(window, 'localStorage', { get() { throw new Error('refused'); } })")
+        self.solve("hold-back")
+        self.assertEqual(self.marks(), ["1 of 8 solved", "✓ Solved"])
+
+    def test_a_shared_text_opens_in_another_copy_and_says_whose_moves_it_has(self):
+        page, copy = self.open("challenge=any-log"), Path(shutil.copy(TARGET / "playground.html", self.folder()))
+        for command in solution("any-log"):
+            self.move(command, "mouse")
+        own, address = self.share(), page.js("return location.href")
+        page.click("#solution")
+        self.press(END)
+        played = self.share()
+        page.click("#repeat")
+        self.press(END)
+        repeated = self.share()
+        self.assertLess(len(own), 200)
+        page.js("localStorage.clear()")
+        for text, advice in [(f" {own[:40]} {own[40:]}", "Solved!"), (address, "Solved!"), (played, "Solved by the built-in"), (repeated, "No harm this time (built-in")]:
+            self.open("", file=copy)
+            page.type("#pasted", text + ENTER)
+            page.wait_for("#advice", advice)
+        self.assertEqual(self.marks(), ["0 of 8 solved"])
+        page.type("#pasted", own[:-3] + ENTER)
+        page.wait_for("#refusal", "damaged")
 
     def test_a_move_that_the_rule_makes_impossible_is_named(self):
         page = self.open("challenge=no-majority")

@@ -88,7 +88,7 @@ class Playground(Viewer):
                 self.press(RIGHT)
 
     def test_the_first_view_has_few_controls_and_a_large_caption(self):
-        page = self.open("")
+        page = self.open("raft-election")
         self.assertLessEqual(page.js("return [...document.querySelectorAll('a, button, input, select')].filter((one) => one.checkVisibility()).length"), 8)
         self.assertGreaterEqual(page.js("return Number.parseFloat(getComputedStyle(document.querySelector('#caption')).fontSize)"), 30)
 
@@ -185,7 +185,7 @@ class Playground(Viewer):
         page.wait_for("#source pre", "set_leader")
 
     def test_each_story_and_what_follows_it_is_the_native_run_of_its_seed(self):
-        page = self.open("")
+        page = self.open("raft-election")
         page.click("#details")
         page.type("#seed", "2345678901" + ENTER)
         for name in sorted(set(STORIES) - {"threads"}):
@@ -205,7 +205,7 @@ class Playground(Viewer):
                 self.assertNotEqual(self.steps(), native(program, "2", commands))
 
     def test_on_a_phone_every_story_fits_and_a_tap_kills(self):
-        page = self.open("", is_phone=True)
+        page = self.open("raft-election", is_phone=True)
         for story in STORIES:
             self.choose("story", story)
             for key, part in ((HOME, 0), (END, -1)):

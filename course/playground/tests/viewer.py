@@ -55,7 +55,7 @@ class Viewer(Case):
         self.page.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": motion}])
         # With only a new fragment, the browser would keep the old page.
         self.page.go(f"{file.as_uri()}?{next(VISITS)}#{address}")
-        self.page.wait_for("#network text")
+        self.page.wait_for("#network text" if address else "#front a")
         return self.page
 
     def press(self, *keys):

@@ -24,13 +24,18 @@ export function showFinding({ goal, recording }, { hasRule }, { violation, diffe
 }
 
 /** The heading, the text and the sort of the advice. @param {Story} challenge @param {Run} run @param {number} position @param {number} hint From 1, or 0. */
-function adviceOf({ hints = [], reason = "" }, { frames, hasRule }, position, hint) {
+function adviceOf({ hints = [], reason = "" }, { frames, hasRule, isSolution }, position, hint) {
   const { violation, solved, late } = frames[position];
-  if (solved) return ["Solved! ", "The page’s address now holds your run. Would the same moves do harm with the rule in place?", "success"];
+  const question = "Would the same moves do harm with the rule in place?";
+  if (solved && isSolution) return ["Solved by the built-in solution. ", question, "hint"];
+  if (solved) return ["Solved! ", `Press Share to pass your run on. ${question}`, "success"];
   if (late && !hasRule && !hint) return ["Too late. ", "The chance that the start had prepared has passed. Press ◀ or Start again.", "hint"];
+  if (isSolution && position && !hasRule && !hint) return ["The built-in solution. ", "Press Start again to try your own moves.", ""];
   if (!hasRule) return hint ? [`${late ? "Too late: press ◀ or Start again. " : ""}Hint ${hint} of ${hints.length}: `, hints[hint - 1], "hint"] : ["", HOW_TO_PLAY, ""];
-  if (position + 1 < frames.length) return ["", "The same moves again, now with the rule in place.", ""];
-  return violation ? ["These moves do harm even with the rule. ", reason, "hint"] : ["No harm this time. ", reason, "success"];
+  const moves = isSolution ? "the built-in solution" : "the same moves";
+  if (position + 1 < frames.length) return ["", `Now the rule is in place, and you see ${moves} again.`, ""];
+  const whose = isSolution ? " (built-in solution)" : "";
+  return violation ? [`These moves do harm even with the rule${whose}. `, reason, "hint"] : [`No harm this time${whose}. `, reason, "success"];
 }
 
 /** @param {Story} story @param {Run} run @param {number} position @param {number} hint */

@@ -3,11 +3,13 @@
 import { byId, element, inputById, pageData, Replay } from "../../../projects/src/replay/replay.js";
 import { showChallenge, showFinding } from "./challenge.js";
 import { Film } from "./film.js";
+import { drawFront, markChallenge } from "./front.js";
 import { drawLogs } from "./logs.js";
 import { messageChoices, nodeChoices, openMenu } from "./menu.js";
 import { Network } from "./network.js";
 import { moveOf, partsOf, Runner } from "./run.js";
 import { shorten } from "./shapes.js";
+import { offerRun, packedIn } from "./share.js";
 import { drawExcerpt, drawThreads } from "./threads.js";
 import { Workbench } from "./workbench.js";
 
@@ -50,6 +52,7 @@ let hint = 0;
 let [animation, player] = [0, 0];
 
 const hasDetails = () => document.body.classList.contains("details");
+const isAtFront = () => document.body.classList.contains("front");
 const hasActed = () => run.frames[position].kind === "action";
 /** The index of the last frame that the shown run shares with the story. */
 const lastTold = () => run.frames.findLastIndex((frame) => frame.kind !== "action");
@@ -63,7 +66,7 @@ function attempt(work) {
     return true;
   } catch (error) {
     pause();
-    byId("problem").textContent = error instanceof Error ? error.message : `${error}`;
+    byId(isAtFront() ? "refusal" : "problem").textContent = error instanceof Error ? error.message : `${error}`;
     return false;
   }
 }
@@ -77,15 +80,17 @@ function openStory(name, step = "1") {
   // The hints and the solution of a challenge hold for one seed.
   told = runner.tell(chosen, (!chosen.goal && inputById("seed").value.trim()) || "1");
   [story, run, hint] = [chosen, told, 0];
+  if (isAtFront()) scrollTo(0, 0);
+  document.body.classList.remove("front");
   const isThere = /^\d+$/.test(step) && Number(step) >= 1 && Number(step) <= run.frames.length;
   goTo(isThere ? Number(step) - 1 : 0);
   if (!isThere) throw new Error(`This story has no step “${shorten(step, 40)}”. Its steps are 1 to ${run.frames.length}.`);
 }
 
-/** Opens a run that `addressOf` has packed, at its end. @param {string} packed */
+/** Opens a run that `packRun` has packed, at its end. @param {string} packed */
 function openRun(packed) {
   const [head = "", ...commands] = runner.unpack(packed);
-  const [name, step = "", seed = "1", rule] = head.split(" ");
+  const [name, step = "", seed = "1", rule, solution] = head.split(" ");
   inputById("seed").value = seed;
   openStory(name, step);
   if (story.recording) throw new Error("This address is damaged: a recording has no moves.");
@@ -98,15 +103,44 @@ function openRun(packed) {
       throw new Error(`This address has a move that is not possible on this page. ${/** @type {Error} */ (error).message}`);
     }
   }
+  run.isSolution = Boolean(solution);
   goTo(run.frames.length - 1);
 }
 
-/** An address ends with `#run=…`, with `#challenge=NAME`, or with `#story=NAME&step=N`, in which `story=` and the step are optional. */
+function showFront() {
+  pause();
+  cancelAnimationFrame(animation);
+  drawFront(stories, challenges);
+  document.body.classList.add("front");
+  document.title = "The playground";
+  byId("refusal").textContent = "";
+}
+
+/** A text that is refused stays in its field. Otherwise the browser's Back button returns to the front page. */
+function openPasted() {
+  const packed = packedIn(inputById("pasted").value);
+  if (!attempt(() => runner.unpack(packed))) return;
+  inputById("pasted").value = "";
+  location.hash = `run=${packed}`;
+}
+
+/** An address ends with `#run=…`, with `#challenge=NAME`, or with `#story=NAME&step=N`, in which `story=` and the step are optional. Without those it is the front page. */
 function followAddress() {
-  const fields = new URLSearchParams(location.hash.slice(1) || location.search.match(/story=.*/)?.[0]);
+  const fields = new URLSearchParams(location.hash.slice(1) || (told ? "" : location.search.match(/story=.*/)?.[0]));
   const name = fields.get("story") ?? fields.get("challenge") ?? [...fields.keys()][0] ?? FIRST_STORY;
-  if (!told) openStory(FIRST_STORY);
+  // A page that has only recordings has no front page.
+  if (!fields.size && module) return showFront();
+  if (!told || isAtFront()) attempt(() => openStory(FIRST_STORY));
   attempt(() => (fields.has("run") ? openRun(fields.get("run") ?? "") : openStory(name, fields.get("step") ?? "1")));
+}
+
+/** The number of the story's step that is shown, or after which the user has acted. */
+const shownStep = () => Math.min(position, lastTold()) + 1;
+
+/** The run up to the shown frame, as a text. */
+function packRun() {
+  const head = [story.name, shownStep(), run.seed, run.hasRule ? "rule" : "", run.isSolution && position ? "solution" : ""];
+  return runner.pack([head.join(" ").trimEnd(), ...moves()]);
 }
 
 /** Gives the page the address of the shown frame. A run that is too long for one gets that of its story. @param {number} step */
@@ -114,7 +148,7 @@ function showAddress(step) {
   let address = story.goal ? `#challenge=${story.name}` : `#story=${story.name}&step=${step}`;
   if (hasActed() || run.hasRule || (run.seed !== "1" && !story.recording)) {
     try {
-      address = `#run=${runner.pack([`${story.name} ${step} ${run.seed}${run.hasRule ? " rule" : ""}`, ...moves()])}`;
+      address = `#run=${packRun()}`;
     } catch (error) {
       byId("problem").textContent = /** @type {Error} */ (error).message;
     }
@@ -129,6 +163,7 @@ function act(command) {
   return attempt(() => {
     if (story.recording) throw new Error("This story is a recording. Choose another one to act yourself.");
     run = runner.branch(run, position, [moveOf(command)]);
+    if (run.frames[position + 1].solved && !run.isSolution && !run.hasRule) markChallenge(story.name, "solved");
     if (story.goal || !eventsOf(position + 1).length) pause();
     goTo(position + 1, true);
   });
@@ -151,17 +186,22 @@ function describeMove(film) {
   return (step.from ? `${step.from} → ${step.to}${step.lost ? " (lost)" : ""}: ${step.text}` : step.text) + newRoles(film);
 }
 
-/** Replaces the run by one that continues the challenge's start, and plays it. @param {() => Run} make */
-function playFromStart(make) {
+/** Replaces the run by one that continues the challenge's start, and plays it. @param {() => Run} make @param {boolean} [isSolution] */
+function playFromStart(make, isSolution) {
   attempt(() => {
-    run = make();
+    run = { ...make(), isSolution };
     goTo(0);
     playOn(PACE_MILLIS);
   });
 }
 
-const repeatWithRule = () => playFromStart(() => runner.repeat(story, told.seed, moves().concat(story.afterwards ?? [])));
-const playSolution = () => playFromStart(() => runner.branch(told, 0, partsOf(story.solution ?? "").map(({ caption, commands }) => moveOf(commands[1], caption))));
+const repeatWithRule = () => playFromStart(() => runner.repeat(story, told.seed, moves().concat(story.afterwards ?? [])), run.isSolution);
+
+function playSolution() {
+  markChallenge(story.name, "watched");
+  const solution = partsOf(story.solution ?? "").map(({ caption, commands }) => moveOf(commands[1], caption));
+  playFromStart(() => runner.branch(told, 0, solution), true);
+}
 
 function showHint() {
   hint = (hint % (story.hints?.length ?? 1)) + 1;
@@ -198,7 +238,7 @@ function legendEnd() {
 /** @param {boolean} isAnimated */
 function showFrame(isAnimated) {
   const { caption, kind, code } = run.frames[position];
-  const step = Math.min(position, lastTold()) + 1;
+  const step = shownStep();
   const film = new Film(run, position);
   byId("caption").replaceChildren(kind === "question" ? element("b", "Predict: ") : "", caption || describeMove(film));
   Object.assign(document.body.dataset, { kind, program: run.program });
@@ -209,6 +249,9 @@ function showFrame(isAnimated) {
   byId("second").hidden = run === told && !story.goal;
   byId("problem").textContent = "";
   byId("return").hidden = run === told && !story.goal;
+  // In a challenge no button may move under the pointer, so this one is there from the start.
+  byId("share").hidden = run === told && !story.goal;
+  inputById("share").disabled = !hasActed();
   byId("details").textContent = hasDetails() ? "Lecture view" : "Diagram and code";
   byId("menu").hidePopover();
   inputById("story").value = story.name;
@@ -319,6 +362,7 @@ function point(event) {
 
 /** @param {KeyboardEvent} event */
 function press(event) {
+  if (isAtFront() || document.querySelector("dialog[open]")) return;
   const back = () => goTo(position - 1);
   // A presenter's remote sends the keys for pages. In the diagram, the arrows move by its own, smaller steps.
   /** @type {Record<string, () => void>} */
@@ -370,6 +414,10 @@ const clicks = {
   hint: paused(showHint),
   solution: playSolution,
   repeat: repeatWithRule,
+  home: () => (location.hash = ""),
+  open: openPasted,
+  share: paused(() => attempt(() => offerRun(packRun()))),
+  "shared-close": () => /** @type {HTMLDialogElement} */ (byId("shared")).close(),
   challenges: () => choose(challenges[(challenges.indexOf(story) + 1) % challenges.length].name),
 };
 for (const [id, onclick] of Object.entries(clicks)) byId(id).onclick = onclick;
@@ -379,9 +427,11 @@ for (const [label, group] of Object.entries({ Stories: stories, Challenges: chal
   byId("story").appendChild(Object.assign(document.createElement("optgroup"), { label })).append(...options);
 }
 byId("challenges").hidden = !challenges.length;
+byId("home").hidden = !module;
+byId("pasted").addEventListener("keydown", (event) => event.key === "Enter" && openPasted());
 byId("network").addEventListener("pointerup", point);
 addEventListener("click", releaseButton);
 addEventListener("keydown", press);
 addEventListener("hashchange", followAddress);
-addEventListener("resize", () => project(new Film(run, position), 0));
+addEventListener("resize", () => isAtFront() || project(new Film(run, position), 0));
 followAddress();

@@ -17,10 +17,10 @@
  * @typedef {{violation?: {property: string, rule: string, text: string} | null, solved?: boolean, late?: boolean, forbidden?: string[], difference?: string}} Findings What the checks say of a run so far.
  * @typedef {Findings & {error?: string, steps: Step[], time: number, nodes: string[], code?: Excerpt, packed?: string, lines?: string[]}} Report The answer to a command.
  * @typedef {{goal?: string, removed?: string, hints?: string[], solution?: string, reason?: string, code?: Excerpt, repaired?: string, afterwards?: string}} Challenge `challenges/` has examples.
- * @typedef {Challenge & {name: string, program: string, title: string, text: string, legend?: string, recording?: Report[]}} Story A challenge is a story of one part, with a goal.
+ * @typedef {Challenge & {name: string, program: string, title: string, summary?: string, text: string, legend?: string, recording?: Report[]}} Story A challenge is a story of one part, with a goal.
  * @typedef {{caption: string, kind: "event" | "question" | "action", commands: string[]}} Part An action without a caption is described by what it causes.
  * @typedef {Part & Findings & {end: number, time: number, code?: Excerpt}} Frame `end` counts the steps up to the frame's end.
- * @typedef {{program: string, seed: string, hasRule?: boolean, nodes: string[], steps: Step[], frames: Frame[]}} Run `hasRule` is for a challenge whose rule is back.
+ * @typedef {{program: string, seed: string, hasRule?: boolean, isSolution?: boolean, nodes: string[], steps: Step[], frames: Frame[]}} Run `hasRule` is for a challenge whose rule is back, and `isSolution` for a run with moves of the page's own solution.
  * @typedef {{memory: WebAssembly.Memory, playground_buffer: (length: number) => number, playground_run: () => number}} Exports
  */
 
@@ -58,7 +58,7 @@ export class Runner {
   branch(run, position, moves) {
     const frames = run.frames.slice(0, position + 1);
     if (this.#latest !== frames[position]) for (const line of frames.flatMap((frame) => frame.commands)) this.#attempt(line);
-    return this.#extend({ ...run, steps: run.steps.slice(0, frames[position].end), frames }, moves);
+    return this.#extend({ ...run, isSolution: run.isSolution && position > 0, steps: run.steps.slice(0, frames[position].end), frames }, moves);
   }
 
   /** A challenge with its rule in place, and with the moves of a run without it. A move that is now impossible changes nothing. @param {Story} challenge @param {string} seed @param {string[]} commands */

@@ -1,0 +1,48 @@
+// The front page: the stories, the challenges, and which of those this browser has solved.
+
+import { byId, element } from "../../../projects/src/replay/replay.js";
+
+/** @typedef {import("./run.js").Story} Story @typedef {"solved" | "watched"} Mark */
+
+const MARK_PREFIX = "roundtable-playground:";
+const MARK_WORDS = { solved: "✓ Solved", watched: "Solution watched" };
+/** The marks of this visit, because a browser may refuse to store them. @type {Map<string, Mark>} */
+const visitMarks = new Map();
+
+/** @param {string} name @returns {Mark | undefined} */
+function markOf(name) {
+  try {
+    const stored = localStorage.getItem(MARK_PREFIX + name);
+    if (stored === "solved" || stored === "watched") return stored;
+  } catch {
+    // The marks of this visit remain.
+  }
+  return visitMarks.get(name);
+}
+
+/** A challenge that is solved stays so. @param {string} name @param {Mark} mark */
+export function markChallenge(name, mark) {
+  if (markOf(name) === "solved") return;
+  visitMarks.set(name, mark);
+  try {
+    localStorage.setItem(MARK_PREFIX + name, mark);
+  } catch {
+    // The mark lasts until the page is closed.
+  }
+}
+
+/** @param {Story} story @param {number} index */
+function cardOf({ name, title, summary = "", goal }, index) {
+  const [card, mark] = [element("a"), goal && markOf(name)];
+  card.href = goal ? `#challenge=${name}` : `#story=${name}`;
+  card.append(element("b", goal ? `${index + 1}. ${title}` : title), element("span", goal ?? summary));
+  if (mark) card.append(element("em", MARK_WORDS[mark], mark));
+  return card;
+}
+
+/** @param {Story[]} stories @param {Story[]} challenges */
+export function drawFront(stories, challenges) {
+  byId("front-stories").replaceChildren(...stories.map(cardOf));
+  byId("front-challenges").replaceChildren(...challenges.map(cardOf));
+  byId("score").textContent = `${challenges.filter(({ name }) => markOf(name) === "solved").length} of ${challenges.length} solved`;
+}
