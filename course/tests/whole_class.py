@@ -152,7 +152,7 @@ class Twenty(Class):
         self.submit(students)
         with subprocess.Popen(self.command, cwd=ROOT, stdout=subprocess.PIPE, text=True, start_new_session=True) as first:
             next(line for line in first.stdout if line.startswith("[3/40]"))
-            os.killpg(first.pid, signal.SIGINT)
+            os.killpg(first.pid, signal.SIGTERM)
         self.assertEqual(self.table()["李雷"][0], "not yet graded")
         self.assertNotIn("vector-clock, 0012345: failed", self.grade("LIMIT=90"))
         self.check(students)
