@@ -68,6 +68,8 @@ class Playground(Viewer):
         page = self.open("story=threads")
         names = page.js("return [...document.querySelectorAll('#story [label=Stories] option')].map((option) => option.value)")
         self.assertCountEqual(names, STORIES)
+        # The first Tab reaches the button for the front page, and the second the list of stories.
+        self.press(TAB)
         # The page looks after each key, which costs far less than a question from here after each.
         page.js(f"window.looks = []; addEventListener('keyup', () => looks.push((() => {{ {LOOK} }})()))")
         for story in names:
