@@ -208,7 +208,7 @@ impl LogEngine {
     }
 
     /// A snapshot replaced the entries after `shown`. The clients here are sent those as if they had returned with that position. If
-    /// messages among them were dropped, the clients would miss them, and are disconnected.
+    /// messages were dropped that they have not been sent, the clients would miss them, and are disconnected.
     pub(crate) fn feed_from_snapshot(&mut self, core: &mut Core, shown: Index, step: &Step) {
         // These have one position for all rooms, which must therefore arrive in the order of the log.
         let in_order = core
@@ -217,6 +217,13 @@ impl LogEngine {
             .map(|it| it.conn)
             .filter(|it| self.listeners.accepts(*it, Kind::Presence));
         refuse_all(core, in_order.collect::<Vec<_>>(), "this server has skipped entries", step);
+        // A running replay may be far behind `shown`.
+        let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
+            let rooms = rooms_to_replay(&self.storage, session, room_id, replay.read);
+            self.storage.messages.history_start(rooms, replay.read).is_some()
+        };
+        let behind = self.feeds.replays.iter().filter(loses).map(|((session, _), _)| session);
+        refuse_all(core, core.conns_of(behind), DROPPED, step);
         for (room_id, room) in &mut core.managed_rooms {
             if self.storage.messages.summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
                 let replay = OrderedReplay::new(shown, shown, self.storage.applied());

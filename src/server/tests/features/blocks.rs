@@ -4,7 +4,7 @@ use super::*;
 use crate::domain::{Content, Kind, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::LogEngine;
-use crate::server::settings::NodeConfig;
+use crate::server::settings::{NodeConfig, Retain};
 use crate::storage::history::{BlockId, BlockSource, MemoryStore};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -218,6 +218,40 @@ fn a_server_whose_next_entry_needs_a_block_that_nobody_has_any_more_takes_a_snap
         replayed(&mut cluster, "n2", "bob"),
         ids((0..60).filter(|it| *it != 7).chain(100..200))
     );
+}
+
+#[test]
+fn a_client_whose_replay_waits_is_told_if_a_snapshot_has_dropped_its_messages() {
+    let mut cluster = TestCluster::default();
+    cluster.history_bytes = Some((150, 0));
+    for id in IDS {
+        cluster.start(NodeConfig { retain: Retain::Bytes(14_000), ..settings(id, &IDS) });
+    }
+    cluster.advance(4000);
+    let alice = cluster.member("n1", "alice", "lobby");
+    say(&mut cluster, &alice, 0..60);
+    let bob = cluster.client("n2", "bob");
+    cluster.fill(&bob);
+    cluster.join(&bob, "lobby", JoinRoom { history: Some(1000), ..JoinRoom::default() });
+    cluster.advance(300);
+    // n2 applies nothing from here on, so it skips the FORGET. That drops only messages which n2 has applied.
+    cluster.cut("n1", "n2");
+    cluster.cut("n3", "n2");
+    cluster.advance(5000);
+    say(&mut cluster, &alice, 60..110);
+    // Entries without messages push the last FORGET into a snapshot.
+    (0..45).for_each(|number| drop(cluster.client("n1", &format!("guest{number}"))));
+    cluster.advance(1000);
+    assert!(!cluster.is_closed(&bob));
+    cluster.heal();
+    cluster.advance(5000);
+    let n2 = engine(&cluster, "n2");
+    let dropped = n2.storage.room("lobby").unwrap().forgotten();
+    assert!(
+        n2.snapshots.installed == 1 && n2.snapshots.forgot == 0 && (1..60).contains(&dropped),
+        "{dropped}"
+    );
+    assert!(cluster.is_closed(&bob), "he learns on his return where the history begins");
 }
 
 #[test]
