@@ -136,6 +136,12 @@ mod simulated {
 
     #[test]
     #[ignore = "make model-test"]
+    fn a_wrong_clock_deletes_and_posts_nothing_early() {
+        expect("--on clocks --seeds 12", 0, "clocks: 12 of 12");
+    }
+
+    #[test]
+    #[ignore = "make model-test"]
     fn the_planted_faults_of_sites_are_found() {
         finds("EarlyAck", "--on sites --focus Post,Reconnect --seed 4", "early acknowledgement");
         finds("BornRead", "--on sites --focus Post,MarkRead --seed 3", "born read");

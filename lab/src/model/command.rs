@@ -34,7 +34,7 @@ pub(crate) struct ModelArgs {
         long,
         value_name = "STAGE,…",
         value_delimiter = ',',
-        default_value = "raft,sequencer,sites,stranger"
+        default_value = "raft,sequencer,sites,stranger,clocks"
     )]
     on: Vec<Stage>,
     /// The first seed

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::chat::{Chat, Place, Site};
 use super::story::Event;
+use crate::sim::time::{TimeStep, TrueTime};
 
 /// Virtual or real time, in milliseconds.
 pub(crate) type Ms = u64;
@@ -75,6 +76,13 @@ pub(crate) trait Driver {
     /// The address and the text of each mail since the last call. Only the stage `stranger` sends mail.
     fn take_mails(&mut self) -> Vec<(String, String)> {
         Vec::new()
+    }
+
+    /// Changes the clocks, or lets time pass. Only the stage `clocks` does that.
+    fn change_time(&mut self, _: TimeStep) {}
+
+    fn true_time(&self) -> TrueTime {
+        TrueTime::default()
     }
 
     /// What only servers with threads and disks have.

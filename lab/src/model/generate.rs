@@ -112,8 +112,10 @@ struct Generator {
 
 /// If `focus` names kinds of action, a history has these, and those that none goes without.
 pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
-    if stage == Stage::Stranger {
-        return super::stranger::draw(seed);
+    match stage {
+        Stage::Stranger => return super::stranger::draw(seed),
+        Stage::Clocks => return super::clocks::draw(seed),
+        _ => {}
     }
     let mut rng = stream(seed, "history", 0);
     let mut urn = Vec::new();
@@ -202,7 +204,7 @@ fn follow(situation: &mut Situation, action: &Action) {
         {
             situation.chat.apply(who, deed);
         }
-        Action::Deed(..) | Action::Theft(_) => {}
+        Action::Deed(..) | Action::Theft(_) | Action::Clock(_) => {}
     }
 }
 

@@ -7,12 +7,13 @@
 //! ```
 //!
 //! The drivers are [`Simulation`](crate::sim::Simulation) and [`Team`](crate::torture::team::Team).
-//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`]. [`stranger`] has short histories
-//! of its own, about a stolen session.
+//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`]. [`stranger`] and [`clocks`] have short
+//! histories of their own, about a stolen session and about wrong clocks.
 
 mod backlog;
 pub(crate) mod chat;
 mod clients;
+mod clocks;
 pub(crate) mod command;
 pub(crate) mod driver;
 mod generate;

@@ -18,6 +18,7 @@ pub(super) fn narrate(stage: Stage, run: &Run) -> String {
     });
     let people = match stage {
         Stage::Stranger => "ann, bob and a stranger".into(),
+        Stage::Clocks => "ann, and a retention of three days".into(),
         _ => people.collect::<Vec<_>>().join(", "),
     };
     let mut lines = vec![format!("  With {people}:")];
@@ -43,6 +44,7 @@ impl Tally {
         let names = stages.flat_map(|stage| -> Vec<&str> {
             match stage {
                 Stage::Stranger => StepKind::VARIANTS.iter().map(Into::into).collect(),
+                Stage::Clocks => super::clocks::Step::names(),
                 _ => Sort::all(stage).map(Sort::name).collect(),
             }
         });

@@ -38,6 +38,8 @@ pub(crate) enum Stage {
     Torture,
     /// One simulated cluster of raft, in which a stranger has a session of an account
     Stranger,
+    /// One simulated cluster whose clocks jump: raft for even seeds, sequencer for odd ones
+    Clocks,
 }
 
 impl Stage {
@@ -83,6 +85,7 @@ pub(crate) enum Action {
     Deed(Name, Deed),
     Event(Event),
     Theft(Step),
+    Clock(super::clocks::Step),
 }
 
 /// What an operator does, or what goes wrong.
@@ -175,6 +178,7 @@ impl Action {
             Self::Deed(_, deed) => Verb::from(deed).into(),
             Self::Event(event) => EventKind::from(event).into(),
             Self::Theft(step) => StepKind::from(step).into(),
+            Self::Clock(step) => step.name(),
         }
     }
 }
@@ -184,6 +188,7 @@ impl fmt::Display for Action {
         let event = match self {
             Self::Deed(who, deed) => return write!(f, "{who} {deed}"),
             Self::Theft(step) => return write!(f, "{step}"),
+            Self::Clock(step) => return write!(f, "{step}"),
             Self::Event(event) => event,
         };
         match event {

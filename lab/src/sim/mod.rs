@@ -18,7 +18,8 @@
 //! users have talked in a new room. If that takes more than 60 s, the guarantee *progress* is violated.
 //!
 //! Guarantee: the same seed gives the same run, byte for byte. Cost: a second of virtual time with five servers takes about a millisecond.
-//! Not covered: threads (tests of real processes look for races). Full logs and wrong wall clocks happen only in a [`year`].
+//! Not covered: threads (tests of real processes look for races). Full logs happen only in a [`year`]. In every eighth seed of `raft` and
+//! `sequencer`, [jumps of the wall clocks](time) take the place of the plan's faults.
 //!
 //! # Proof that the checks can fail
 //!
@@ -102,6 +103,8 @@ pub mod coverage;
 pub mod shrink;
 
 pub mod year;
+
+pub(crate) mod time;
 
 pub mod command;
 

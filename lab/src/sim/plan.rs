@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::Options;
 use super::agenda::{Host, MS, Micros, SECOND};
 use super::checker::{Order, order_of};
+use super::world::clocks;
+use super::{Faults, Options};
 use roundtable::domain::Key;
 use roundtable::server::settings::{TAIL_BYTES, UNCOMMITTED_BYTES_MAX};
 use roundtable::server::{Design, settings::Retain};
@@ -219,6 +220,8 @@ impl Plan {
         };
         if let Some(year) = &options.year {
             year.shape(&mut plan, seed);
+        } else if seed % 8 == 6 && faults == Faults::ALL && options.design != Design::Ring {
+            clocks::shape(&mut plan);
         } else if class == Class::Partitions && nodes > 1 {
             plan.faults.push(plan.lasting_cut(&mut stream(seed, LASTING_CUT, 0)));
         }

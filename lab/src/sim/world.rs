@@ -3,9 +3,10 @@
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
 //! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts), `stores` (old messages),
 //! `faults` (the plan, and the end of a run), `verdict` (the final checks), `lasting_cut` (progress while links stay cut),
-//! `nights` (the days of a year). [`sites`] drives a world of several clusters for the [model](crate::model).
+//! `nights` (the days of a year), [`clocks`] (jumps of the wall clocks). [`sites`] drives a world of several clusters for the [model](crate::model).
 
 mod clerk;
+pub(super) mod clocks;
 mod faults;
 mod lasting_cut;
 mod network;
@@ -89,6 +90,7 @@ pub(super) struct World {
     /// One for each machine, in the designs that have them.
     stores: Vec<stores::Store>,
     calendar: nights::Calendar,
+    clocks: clocks::Clocks,
     /// The random generators of the delays, one per direction.
     routes: Vec<fastrand::Rng>,
     /// The random generator for everything that concerns no single machine.
@@ -135,6 +137,9 @@ impl World {
             reader.reads_only = true;
             people.push(reader);
         }
+        let clocks = clocks::Clocks::new(seed, &plan, options);
+        // A jump may stop a server, and the others must remain a majority.
+        let voters_change = options.faults.member && !clocks.has_script();
         let routes = (0..hosts * hosts).map(|route| stream(seed, "route", route as u64)).collect();
         Self {
             seed,
@@ -160,12 +165,13 @@ impl World {
             injector: faults::Injector::new(&plan),
             lasting_cut: None,
             may_crash: options.faults.crash,
-            operator: operator::Operator::new(seed, options, nodes),
+            operator: operator::Operator::new(seed, options, nodes, voters_change),
             clerk: clerk::Clerk::new(seed, options),
             drafting: people::drafts::Drafting::new(seed, options),
             members: people::clubs::Members::new(seed, options),
             stores: stores::Store::all(seed, &plan, options),
             calendar: nights::Calendar::new(options.year),
+            clocks,
             routes,
             rng: stream(seed, "world", 0),
             events: 0,

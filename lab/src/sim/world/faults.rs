@@ -67,6 +67,7 @@ impl World {
         }
         self.look_at_stores();
         self.check_day_ends();
+        self.look_at_clocks();
         match self.stage {
             Stage::Faults if now >= self.plan.lasts || self.events >= self.steps_max => {
                 self.heal_all();
@@ -285,6 +286,7 @@ impl World {
         }
         for host in 0..self.machines.len() {
             (self.machines[host].doomed, self.machines[host].fated) = (false, false);
+            self.machines[host].wall_error = 0;
             let life = self.machines[host].life;
             self.wake(host, life);
             self.restart(host, life);

@@ -68,11 +68,7 @@ impl World {
     /// Ends the day: all users leave, the checks run, and the wall clocks advance. Then the users return with new sessions.
     pub(super) fn pass_night(&mut self) {
         let Some(year) = self.calendar.year else { return };
-        for host in self.machines.len()..self.machines.len() + self.plan.clients {
-            self.end_session(host, 0);
-            let room = self.plan.rooms[host % self.plan.rooms.len()].clone();
-            self.enter(host, &room, MORNING_READ);
-        }
+        self.begin_new_sessions();
         self.count_day();
         self.check_sizes(year);
         let is_last = self.calendar.days.len() == year.days;
@@ -84,8 +80,15 @@ impl World {
         if is_last {
             self.plan.lasts = self.agenda.now();
         }
-        for machine in &mut self.machines {
-            machine.wall_offset += DAY_S * 1000;
+        self.skip_confirmed_time(DAY_S * 1000);
+    }
+
+    /// All users leave, and soon return with new sessions.
+    pub(super) fn begin_new_sessions(&mut self) {
+        for host in self.machines.len()..self.machines.len() + self.plan.clients {
+            self.end_session(host, 0);
+            let room = self.plan.rooms[host % self.plan.rooms.len()].clone();
+            self.enter(host, &room, MORNING_READ);
         }
     }
 

@@ -28,10 +28,9 @@ pub(super) struct Operator {
 
 impl Operator {
     /// The operator of a cluster of `nodes` servers. It does nothing if `options` exclude it, and in every third run that is not a year.
-    pub(super) fn new(seed: u64, options: &Options, nodes: usize) -> Self {
+    pub(super) fn new(seed: u64, options: &Options, nodes: usize, may_act: bool) -> Self {
         let mut rng = stream(seed, "operator", 0);
-        let acts =
-            options.faults.member && options.design != Design::Ring && nodes >= 3 && nodes % 2 == 1;
+        let acts = may_act && options.design != Design::Ring && nodes >= 3 && nodes % 2 == 1;
         let acts = acts && (rng.u32(0..3) > 0 || options.year.is_some());
         let pause = rng.u64(500..8_000) * MS;
         let next_at = acts.then(|| rng.u64(3 * SECOND..15 * SECOND));
@@ -168,7 +167,7 @@ mod tests {
         let faults = Faults { member: true, ..Faults::NONE };
         let nodes = Some(3);
         let options = Options { design: Design::Raft, nodes, faults, ..Options::default() };
-        let acts = |seed: &u64| Operator::new(*seed, &options, 3).next_at.is_some();
+        let acts = |seed: &u64| Operator::new(*seed, &options, 3, true).next_at.is_some();
         let seed = (1..100).find(acts).expect("an operator who acts");
         let mut world = World::new(seed, Plan::draw(seed, &options), &options);
         world.start_all();

@@ -7,6 +7,7 @@ use super::super::checker::{Order, order_of};
 use super::super::links::end_of;
 use super::super::machine::{Effect, Running, Wires, new_disk};
 use super::super::plan::{Class, chance};
+use super::super::time::WALL_START_MS;
 use super::{World, instant};
 use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::ConnId;
@@ -22,8 +23,6 @@ mod sleepers;
 const CHECK_INTERVAL: Micros = 50 * MS;
 /// For this long after it wakes up, a server must not declare another one dead.
 const ACCUSE_AFTER: Micros = 600 * MS;
-/// 2024-01-01, so that timestamps are realistic.
-const WALL_START_MS: u64 = 1_704_067_200_000;
 
 impl World {
     /// Steps the server of `host`, and performs its effects. Returns `None` if it does not run.

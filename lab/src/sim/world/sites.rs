@@ -22,6 +22,7 @@ use crate::model::story::{Event, Mishap, SERVERS, Stage};
 use crate::sim::agenda::{self, Host, MS, Micros};
 use crate::sim::links::Packet;
 use crate::sim::plan::{Class, Plan};
+use crate::sim::time::{TimeStep, TrueTime};
 use crate::sim::{Faults, Options};
 use crate::testkit::disk::Disk;
 
@@ -54,7 +55,8 @@ fn hosts(site: Site) -> Range<Host> {
 
 impl Simulation {
     pub(crate) fn new(stage: Stage, seed: u64) -> Self {
-        let design = if stage == Stage::Sequencer { Design::Sequencer } else { Design::Raft };
+        let is_sequencer = stage == Stage::Sequencer || stage == Stage::Clocks && seed % 2 == 1;
+        let design = if is_sequencer { Design::Sequencer } else { Design::Raft };
         let (nodes, faults) =
             (Some(stage.sites() * SERVERS), Faults { member: false, ..Faults::ALL });
         let options = Options { design, nodes, faults, ..Options::default() };
@@ -226,6 +228,14 @@ impl Driver for Simulation {
 
     fn take_mails(&mut self) -> Vec<(String, String)> {
         self.workers.iter_mut().flat_map(|workers| workers.mails.drain(..)).collect()
+    }
+
+    fn change_time(&mut self, step: TimeStep) {
+        self.world.take_time_step(step);
+    }
+
+    fn true_time(&self) -> TrueTime {
+        self.world.clocks.time.clone()
     }
 
     fn machines(&mut self) -> Option<&mut dyn Machines> {

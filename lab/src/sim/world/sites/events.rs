@@ -24,7 +24,7 @@ impl Simulation {
             }
             Event::Cut(site, cut) => self.cut(site, cut),
             Event::Heal => self.cuts.drain(..).for_each(|(from, to)| self.world.heal(from, to)),
-            Event::Day => self.world.machines.iter_mut().for_each(|it| it.wall_offset += 3_600_000),
+            Event::Day => self.world.skip_confirmed_time(3_600_000),
             Event::BackUp(site) => {
                 self.backed_up_at.insert(site, self.world.agenda.now());
                 let copies = hosts(site).map(|host| self.world.whole_copy(host));
