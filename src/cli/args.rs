@@ -94,6 +94,8 @@ pub(crate) enum Command {
     Room(super::site::moves::RoomArgs),
     /// Show who has changed accounts, rights and members, and when
     Audit(super::audit::AuditArgs),
+    /// Confirm that the chat's time is right after a jump of the clock
+    ConfirmTime(super::confirm_time::ConfirmTimeArgs),
     /// Print the command with which others join the chat
     #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]

@@ -131,16 +131,17 @@ fn leave_on_signal(client: &Arc<ChatClient>, threads: &Threads) -> Result<(), St
     })
 }
 
-/// The time in the user's time zone.
+/// The chat's time, in the user's time zone. This machine's clock counts only if no server has given the time.
 #[expect(clippy::disallowed_methods, reason = "the user means a time of the clock")]
-fn now() -> Zoned {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    local(u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
+fn now(client: &ChatClient) -> Zoned {
+    let own = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let own_ms = u64::try_from(own.as_millis()).unwrap_or(u64::MAX);
+    local(client.chat_time_ms(std::time::Instant::now()).unwrap_or(own_ms))
 }
 
 impl TerminalClient {
     fn new(client: Arc<ChatClient>, style: Style) -> Self {
-        let mut window = Window::new(client.username(), style, now().date());
+        let mut window = Window::new(client.username(), style, now(&client).date());
         window.design = client.design();
         if client.has_notices() && window.design != "ring" {
             window.begin_notices();
@@ -303,7 +304,7 @@ impl TerminalClient {
             let since = Since::parse(time.trim()).ok_or_else(|| {
                 format!("{time:?} is not a time; use /history since 10:30, or since 15m")
             })?;
-            self.client.ask(Question::Since(room.into(), since.at(&now()), None));
+            self.client.ask(Question::Since(room.into(), since.at(&now(&self.client)), None));
             return Ok(());
         }
         let count = if which.is_empty() { Ok(HISTORY) } else { which.parse() };
@@ -317,12 +318,13 @@ impl TerminalClient {
         if query.is_empty() {
             return Err("nothing to search for; use /search WORDS".into());
         }
-        let utc_offset_min = Some(now().offset().seconds() / 60);
+        let now = now(&self.client);
         *self.more.lock() = None;
         let query = query.into();
         self.client.search(SearchRequest {
             query,
-            utc_offset_min,
+            utc_offset_min: Some(now.offset().seconds() / 60),
+            time_zone: now.time_zone().iana_name().map(Into::into),
             typed: true,
             strict: true,
             ..SearchRequest::default()

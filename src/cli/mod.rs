@@ -39,6 +39,7 @@ mod backups;
 #[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) mod certificates;
 mod compose;
+mod confirm_time;
 mod connect;
 pub(crate) mod consequences;
 mod editor;
@@ -251,6 +252,7 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::Status(args) => status::run(&args),
         Command::Explain { args, check } => explain::report(&args, check),
         Command::Audit(args) => audit::run(&args),
+        Command::ConfirmTime(args) => confirm_time::run(&args),
         #[cfg(feature = "sites")]
         Command::Site(args) => site::run(&args),
         #[cfg(feature = "sites")]

@@ -177,6 +177,11 @@ impl ChatClient {
         self.inner.state.lock().session.design.clone()
     }
 
+    /// The chat's time at `now`, in milliseconds since 1970, if a server has given it.
+    pub(crate) fn chat_time_ms(&self, now: Instant) -> Option<u64> {
+        self.inner.state.lock().session.chat_clock.ms_at(now)
+    }
+
     /// Whom the client trusts, if it uses TLS.
     pub fn tls(&self) -> Option<&ClientTls> {
         self.inner.settings.tls.as_ref()

@@ -23,6 +23,7 @@ use crate::domain::content::ClusterStatus;
 
 pub(crate) mod address;
 pub(crate) mod certificates;
+pub(crate) mod clocks;
 mod condition;
 mod copies;
 pub(crate) mod owners;

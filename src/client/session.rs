@@ -19,6 +19,7 @@
 //! caller handles them in that order, and reports lost connections; see [`super::chat_client`].
 
 mod answers;
+mod chat_clock;
 pub mod identity;
 pub mod outstanding;
 mod questions;
@@ -163,6 +164,7 @@ pub struct Session {
     full: BTreeSet<String>,
     /// For the server of the current connection.
     silence: Option<Silence>,
+    pub(crate) chat_clock: chat_clock::ChatClock,
     /// Whether a message was acknowledged on the current connection, so that the connection is useful.
     pub progressed: bool,
     /// The design of the cluster, such as `ring`. Empty before the first connection.
@@ -196,6 +198,7 @@ impl Session {
             tried: BTreeSet::new(),
             full: BTreeSet::new(),
             silence: None,
+            chat_clock: chat_clock::ChatClock::default(),
             progressed: false,
             design: String::new(),
             refusal: String::new(),

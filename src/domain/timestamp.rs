@@ -14,6 +14,13 @@
 /// The greatest difference between two valid clocks, in milliseconds. Kerberos tolerates the same five minutes.
 pub const AHEAD_MS_MAX: u64 = 5 * 60 * 1000;
 
+/// A greater difference between a clock and the log time is a jump, in milliseconds. A restart takes less.
+pub(crate) const JUMP_MS: u64 = 15 * 60 * 1000;
+
+pub(crate) fn is_jump(from_ms: u64, to_ms: u64) -> bool {
+    from_ms.abs_diff(to_ms) > JUMP_MS
+}
+
 /// The timestamp of a message that follows one of `previous_ms`, when the clock is at `clock_ms`.
 ///
 /// ```

@@ -139,8 +139,19 @@ impl TestCluster {
         start() + self.elapsed
     }
 
-    /// Sets the servers' wall clocks forward, as if the servers had been suspended.
+    /// Sets the servers' wall clocks forward, as if the servers had been suspended. A time server confirms the new time.
     pub(super) fn set_wall_ahead(&mut self, ms: u64) {
+        self.set_wall_unconfirmed(ms);
+        let (now, wall_ms) = (self.now(), u64::try_from(self.elapsed.as_millis()).unwrap() + ms);
+        for TestNode { node, .. } in self.nodes.values_mut() {
+            if let Some((engine, _)) = node.parts::<crate::server::replicated_log::LogEngine>() {
+                engine.clocks.synchronise(wall_ms, now);
+            }
+        }
+    }
+
+    /// The same without a confirmation, so that the servers see a jump.
+    pub(super) fn set_wall_unconfirmed(&mut self, ms: u64) {
         self.wall_ahead_ms = ms;
     }
 

@@ -101,10 +101,8 @@ class Later(unittest.TestCase):
         self.bob = Bot(other, "bob")
         self.assertEqual((self.timers(), self.ann.ask(self.server, "GET", "groups")[1]), ([], {"groups": {"support": ["ann"]}}))
 
-    def test_the_terminal_has_them_all(self):
-        self.team()
-        with Client(self.server, "ann", self.ann.token) as admin:
-            admin.ask("TEAM", content={"kind": "meeting", "url": "meet.test"})
+    def terminal(self):
+        """Starts ann's terminal client. Returns a function that types a line, and waits for a text."""
         keys, screen = pty.openpty()
         command = [PROGRAM, "client", "--connect", self.server.address, "--name", "ann", "--room", "lobby"]
         env = ENV | {"ROUNDTABLE_PASSWORD": self.ann.token, "TERM": "dumb", "TZ": "UTC", "HOME": str(self.cluster.folder)}
@@ -121,6 +119,24 @@ class Later(unittest.TestCase):
                 shown += os.read(keys, 4096)
 
         enter("", "hello")
+        return enter
+
+    def test_the_terminal_measures_an_hour_by_the_servers_clock(self):
+        self.team()
+        self.server.kill()
+        self.server.flags.append("--clock-error-ms=7200000")
+        self.server.start()
+        self.cluster.wait()
+        self.terminal()("/later 1h tea", "(to lobby: tea)")
+        with Client(self.server, "ann", self.ann.token) as ann:
+            [timer] = ann.ask("TIMER", content={"kind": "list"})["content"]["timers"]
+        self.assertAlmostEqual(timer["at"] - timer["set_ms"], 3_600_000, delta=300_000)
+
+    def test_the_terminal_has_them_all(self):
+        self.team()
+        with Client(self.server, "ann", self.ann.token) as admin:
+            admin.ask("TEAM", content={"kind": "meeting", "url": "meet.test"})
+        enter = self.terminal()
         enter("/groups remove support", "there is no group")
         enter("/later 1h /msg bob secret", "cannot be sent later")
         for command in ["/reply", "/also", "/edit"]:

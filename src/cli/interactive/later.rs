@@ -27,10 +27,6 @@ fn shown(ms: u64) -> String {
     local(ms).strftime("%a %Y-%m-%d %H:%M %Z").to_string()
 }
 
-fn when(words: &str) -> Result<(u64, &str), String> {
-    moment::leading(words, &now()).map_err(|it| format!("{words:?} {it}"))
-}
-
 pub(super) fn first_word(words: &str) -> (&str, &str) {
     words.split_once(' ').map_or((words, ""), |(first, rest)| (first, rest.trim_start()))
 }
@@ -41,6 +37,10 @@ fn random_hex<const BYTES: usize>() -> Result<String, String> {
 }
 
 impl TerminalClient {
+    fn when<'a>(&self, words: &'a str) -> Result<(u64, &'a str), String> {
+        moment::leading(words, &now(&self.client)).map_err(|fault| format!("{words:?} {fault}"))
+    }
+
     pub(super) fn reply_to(&self, request: Message) -> Result<Message, String> {
         let reply =
             self.client.exchange(request, ANSWER_LIMIT).map_err(|it| format!("not sent: {it}"))?;
@@ -65,7 +65,7 @@ impl TerminalClient {
 
     /// `/remind` and `/later`.
     pub(super) fn set_timer(&self, word: &str, argument: &str) -> Result<(), String> {
-        let (at, text) = when(argument.strip_prefix("me ").unwrap_or(argument))?;
+        let (at, text) = self.when(argument.strip_prefix("me ").unwrap_or(argument))?;
         if text.is_empty() {
             return Err(format!("no text given; use /{word} tomorrow 9:00 TEXT"));
         }
@@ -91,7 +91,7 @@ impl TerminalClient {
         let change = match (verb, rest) {
             ("", _) => None,
             ("cancel", "") => Some(TimerRequest::Cancel { id }),
-            ("move", _) if let (at, "") = when(rest)? => {
+            ("move", _) if let (at, "") = self.when(rest)? => {
                 Some(TimerRequest::Change { id, at: Some(at), text: None })
             }
             ("edit", _) => {

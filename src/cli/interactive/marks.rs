@@ -2,7 +2,7 @@
 
 use jiff::Zoned;
 
-use super::TerminalClient;
+use super::{TerminalClient, now};
 use crate::cli::command::Since;
 use crate::cli::window::Numbered;
 use crate::domain::content::home::{CardChange, Mark, Marking, Pin, QuietHours};
@@ -42,7 +42,7 @@ impl TerminalClient {
     pub(super) fn change_card(&self, word: &str, argument: &str) -> Result<(), String> {
         let change = match word {
             "doing" => CardChange { status: Some(argument.into()), ..CardChange::default() },
-            _ => quiet_time(argument, &Zoned::now())
+            _ => quiet_time(argument, &now(&self.client))
                 .ok_or("use /quiet 2h, /quiet 22:00-07:00 Europe/Berlin, or /quiet off")?,
         };
         self.request(Message::of(Kind::Profile, "").with_content(&change))

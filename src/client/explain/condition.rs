@@ -35,6 +35,7 @@ pub(crate) enum Condition {
     DiskFull,
     DiskSlow,
     ClocksDiffer,
+    ClockJumped,
     TimeUnsynchronised,
     // Messages and files.
     StatesDiffer,

@@ -1,4 +1,4 @@
-//! Findings about servers: missing ones, lost connections between them, full and slow disks, wrong clocks.
+//! Findings about servers: missing ones, lost connections between them, full and slow disks.
 
 use std::collections::BTreeMap;
 
@@ -9,15 +9,13 @@ use crate::domain::{Cause, NodeId};
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;
-/// The smallest difference between two clocks that is reported, in milliseconds. Asking all servers takes a few seconds, too.
-const CLOCKS_DIFFER_MS: u64 = 60_000;
 
 /// All findings about servers.
 pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = silent(answers, said);
     all.extend(unmet_voters(said));
     all.extend(unhealthy(said));
-    all.extend(wrong_clocks(said));
+    all.extend(super::clocks::findings(said));
     for status in said {
         all.extend(deaf(status, said));
         all.extend(full_disk(status));
@@ -157,17 +155,6 @@ fn slow_disk(status: &ClusterStatus) -> Option<NamedFinding> {
         Condition::DiskSlow.trouble(
             format!("{node} has been waiting for its disk for {} s.", disk_wait_ms / 1000),
             format!("Check the disk of {node}, and what else uses it. If it hangs, stop {node}."),
-        )
-    })
-}
-
-fn wrong_clocks(said: &[&ClusterStatus]) -> Option<NamedFinding> {
-    let clocks = || said.iter().filter_map(|status| Some((status.clock_ms?, &status.node)));
-    let ((early_ms, behind), (late_ms, ahead)) = clocks().min().zip(clocks().max())?;
-    (late_ms - early_ms >= CLOCKS_DIFFER_MS).then(|| {
-        Condition::ClocksDiffer.trouble(
-            format!("The clock of {ahead} is {} min ahead of that of {behind}.", (late_ms - early_ms) / 60_000),
-            "Set the wrong clock. Messages get the time of the leader, and --retain and tokens depend on it.",
         )
     })
 }

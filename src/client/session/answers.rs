@@ -17,6 +17,7 @@ impl Session {
         if let Some(silence) = &mut self.silence {
             silence.heard(now);
         }
+        self.chat_clock.heard(msg, now);
         let settles = matches!(msg.kind(), Kind::Ack | Kind::Error);
         let answer = settles.then(|| self.passed.take_answer(msg)).flatten();
         let mut step = answer.map_or_else(|| self.dispatch(msg), |it| Effects::tell([it]));
@@ -104,6 +105,7 @@ impl Session {
             ));
         }
         self.identity.welcomed(&welcome);
+        self.chat_clock.set(welcome.log_time);
         if self.private.position().is_none() {
             self.private.moved_to(welcome.position.as_ref());
         }

@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
 
+/// The act of `roundtable confirm-time`. In its entry, [`Record::ms`] is the time that the operator has seen.
+pub(crate) const TIME_CONFIRMED: &str = "confirmed the time after a jump of the clock";
+
 /// AUDIT from an admin or an operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AuditRequest {
@@ -16,6 +19,9 @@ pub(crate) struct AuditRequest {
     /// From an operator: a consequence of a command that the operator has accepted. The server records it, and answers with an empty page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) accepted: String,
+    /// From an operator: this time, in milliseconds since 1970, is right. Work that waits after a jump of the clock then goes on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) confirmed_ms: Option<u64>,
 }
 
 /// AUDIT, the answer: the newest record first.
@@ -43,6 +49,9 @@ pub(crate) struct Record {
     pub(crate) user: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) room: String,
+    /// The number of messages that retention has deleted.
+    #[serde(skip_serializing_if = "super::is_zero")]
+    pub(crate) deleted: u64,
 }
 
 impl Record {

@@ -71,6 +71,25 @@ pub(crate) struct Operation {
     /// Whether the server has a `--trusted-proxy`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_proxy: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) clock_jump: Option<ClockJump>,
+}
+
+/// The last jump of the log time, until the time is confirmed or the wait is over. All times are in milliseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ClockJump {
+    /// The leader whose clock has jumped.
+    pub(crate) server: String,
+    /// The log time now, and what it would be without the jump.
+    pub(crate) time_ms: u64,
+    pub(crate) former_ms: u64,
+    /// For how long deleting by age still waits, and the most messages that it then deletes.
+    pub(crate) deletion_waits_ms: u64,
+    pub(crate) old_messages: u64,
+    /// For how long timers and the removal of expired things still wait, and the number of timers that are then due.
+    pub(crate) timers_wait_ms: u64,
+    pub(crate) due_timers: u64,
 }
 
 impl Operation {

@@ -16,6 +16,9 @@ pub struct SearchRequest {
     /// How far the user's clock is ahead of UTC, in minutes, for the dates in the query. Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub utc_offset_min: Option<i32>,
+    /// The user's time zone, such as `Europe/Berlin`. If the server knows it, each date has the offset of its day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) time_zone: Option<String>,
     /// Whether a person has typed the query. Then `in:` means a title rather than an id.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) typed: bool,

@@ -184,6 +184,9 @@ pub enum Kind {
     /// The same for version 0.7.
     #[strum(serialize = "RULES_0_7")]
     Rules0_7,
+    /// The same for version 0.8.
+    #[strum(serialize = "RULES_0_8")]
+    Rules0_8,
     /// An account asks what has happened in its rooms after an index; the answer; and the notice that there is more.
     Events,
     /// An account stores how far its bot has handled these events.
@@ -367,6 +370,7 @@ impl Kind {
             T::Migrate => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(5),
             T::Rules0_6 => INTERNAL.since(6),
             T::Rules0_7 => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(7),
+            T::Rules0_8 => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(8),
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => INTERNAL,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,

@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write};
 
+use crate::domain::NodeId;
 use crate::domain::content::sites::{LinkState, LinkStatus, SitesStatus, Standing};
 use crate::domain::content::{ClusterStatus, Limit, Liveness};
 
@@ -31,6 +32,7 @@ pub(super) fn text(status: &ClusterStatus) -> String {
         page.line("finding", &[("name", name), ("needs_action", &needs_action.to_string())], 1);
     }
     page.add_log(status);
+    page.add_clock(status);
     page.add_operation(status);
     status.operation.sites.iter().for_each(|sites| page.add_sites(sites));
     if let Some(lateness) = status.heartbeat_lateness {
@@ -90,6 +92,24 @@ impl Page {
         let labels =
             if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
         let _ = writeln!(self.0, "roundtable_{name}{labels} {value}");
+    }
+
+    fn add_clock(&mut self, status: &ClusterStatus) {
+        if let Some(clock_ms) = status.clock_ms {
+            self.gauge(
+                "clock_timestamp_seconds",
+                "This server's time, since 1970.",
+                clock_ms / 1000,
+            );
+        }
+        if let Some(jump) = &status.operation.clock_jump {
+            let help = "The last unconfirmed jump of a leader's clock; negative if it went back.";
+            self.head("clock_jump_seconds", "gauge", help);
+            let size = (i128::from(jump.time_ms) - i128::from(jump.former_ms)) / 1000;
+            // The name comes from the log, where it need not be a valid id.
+            let server = jump.server.parse::<NodeId>().map(|id| id.to_string()).unwrap_or_default();
+            self.line("clock_jump_seconds", &[("server", &server)], size);
+        }
     }
 
     /// The state of the log on disk, and the indexes of the replicated log if the design has one.

@@ -12,6 +12,7 @@ const LISTS: [(&str, &str); 5] = [
 ];
 
 /// The lists that have `kind`. There is no default, so a new type does not compile until somebody has decided that.
+#[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
 fn lists_of(kind: Kind) -> &'static str {
     use Kind as T;
     match kind {
@@ -78,6 +79,7 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Migrate
         | T::Rules0_6
         | T::Rules0_7
+        | T::Rules0_8
         | T::Events
         | T::Delivered
         | T::Site

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::effect::noted;
 use super::firing::is_fired;
 use super::messages::Conversion;
-use super::messages::dropped::needs_of_forgetting;
+use super::messages::dropped::{RETENTION_ID, needs_of_forgetting};
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
 use super::{Change, Decoded, Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::content::TopicChange;
 use crate::domain::mentions::HERE;
-use crate::domain::raft_content::Erase;
+use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Entry, Index, Kind, Message, timestamp};
 
 impl ReplicatedStorage {
@@ -74,6 +74,7 @@ impl ReplicatedStorage {
         self.now.index = seq;
         let before_ms = self.now.ms;
         self.now.ms = timestamp::after(self.now.ms, entry.timestamp);
+        self.follow_time(entry, before_ms);
         self.people.advance(self.now);
         self.trail.advance(self.now);
         self.rooms.take_changed();
@@ -84,7 +85,7 @@ impl ReplicatedStorage {
         } else {
             self.route(entry, before_ms)
         };
-        self.files.expire(self.now.ms);
+        self.files.expire(self.now.removal_ms());
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.people.expire_sessions() {
@@ -151,14 +152,8 @@ impl ReplicatedStorage {
             C::Pin(pin) => {
                 self.of_account(entry, |state, id| state.edit_messages().pin(entry, pin, id))
             }
-            C::Forget(forget) if !self.settings.retentions.is_empty() => {
-                let spared = self.settings.retentions.clone();
-                self.edit_messages().forget_all_but(&spared, forget, seq)
-            }
-            C::Forget(forget) => self.edit_messages().forget(None, forget, seq),
-            C::Erase(Erase::Old(forget)) => {
-                self.edit_messages().forget(Some(&entry.room_id), forget, seq)
-            }
+            C::Forget(forget) => self.drop_old(entry, None, forget),
+            C::Erase(Erase::Old(forget)) => self.drop_old(entry, Some(&entry.room_id), forget),
             C::Erase(Erase::Message(index)) => self
                 .messages
                 .delete(&entry.room_id, index, seq)
@@ -262,6 +257,22 @@ impl ReplicatedStorage {
             C::SessionProfile(_) | C::ClientLeave(_) | C::LeaveRoom(_) | C::Site(_) => return None,
             C::OutdatedAccount | C::Nothing => Effect::Nothing,
         })
+    }
+
+    /// Applies the FORGET or ERASE that drops the old messages of `room_id`, or of all rooms that have brought no retention.
+    fn drop_old(&mut self, entry: &Message, room_id: Option<&str>, forget: Forget) -> Effect {
+        let (seq, before) = (self.now.index, self.messages.count_messages());
+        let effect = if room_id.is_none() && !self.settings.retentions.is_empty() {
+            let spared = self.settings.retentions.clone();
+            self.edit_messages().forget_all_but(&spared, forget, seq)
+        } else {
+            self.edit_messages().forget(room_id, forget, seq)
+        };
+        if entry.message_id == RETENTION_ID {
+            let deleted = before.saturating_sub(self.messages.count_messages());
+            self.trail.note_retention(room_id.unwrap_or_default(), deleted);
+        }
+        effect
     }
 
     /// Applies a NOOP, which may convert the history or the names.

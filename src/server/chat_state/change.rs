@@ -24,7 +24,7 @@ use super::messages::dropped::EraseReactions;
 use super::push::PushEntry;
 use super::settings::SettingsEntry;
 use super::sites::SiteEntry;
-use super::upgrade::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7};
+use super::upgrade::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7, V0_8};
 use crate::domain::content::audit::Record;
 use crate::domain::content::bots::Delivered;
 use crate::domain::content::controls::Revision;
@@ -192,6 +192,7 @@ impl Change {
             T::Migrate => return Self::Rules(V0_5),
             T::Rules0_6 => return Self::Rules(V0_6),
             T::Rules0_7 => return Self::Rules(V0_7),
+            T::Rules0_8 => return Self::Rules(V0_8),
 
             // Consensus applies it.
             T::Members => return Self::Nothing,

@@ -47,15 +47,19 @@ fn chat_of(user: &str, timer: &Timer) -> Message {
 }
 
 impl Overview<'_> {
-    /// The entries for the timers that are due at `now_ms`.
-    pub(crate) fn due_timers(self, now_ms: u64) -> impl Iterator<Item = Message> {
+    /// The entries for the timers that are due at `now_ms`, for each account up to the first one that `waits`.
+    pub(crate) fn due_timers(
+        self,
+        now_ms: u64,
+        waits: impl Fn(&String, &Timer) -> bool + Copy,
+    ) -> impl Iterator<Item = Message> {
         let ReplicatedStorage { marks, sites, .. } = self.0;
         marks.due_accounts(now_ms).filter(|user| sites.fires_timers_of(user)).flat_map(
             move |user| {
                 marks
                     .timers(user)
                     .iter()
-                    .take_while(move |it| it.at <= now_ms)
+                    .take_while(move |timer| timer.at <= now_ms && !waits(user, timer))
                     .map(|it| chat_of(user, it))
             },
         )

@@ -52,13 +52,14 @@ mod posting;
 mod questions;
 pub(crate) mod revisions;
 mod room;
-mod times;
+pub(super) mod times;
 mod whole;
 
 pub(crate) use cache::Cache;
 pub use old_methods::RoomEntry;
 #[doc(hidden)]
 pub use room::Room;
+pub(super) use times::SavedMarks;
 pub(super) use whole::{FrozenRooms, Loader, Saved, SavedHistory};
 
 /// The default size at which the tail of a room becomes a block, in bytes. Larger blocks compress better, and need fewer lines in a
@@ -205,7 +206,8 @@ impl MessageStore for MessageStorage {
 
     fn last_before(&self, room_id: &str, ms: u64) -> Read<Index> {
         let least = self.times.before(ms).up_to;
-        self.rooms.get(room_id).filter(|_| ms > 0).map_or(Ok(least), |it| it.last_before(ms, least))
+        let room = self.rooms.get(room_id).filter(|_| ms > 0);
+        room.map_or(Ok(least), |room| room.last_before(ms, least, &self.times))
     }
 
     fn following(&self, room_id: &str, after: Index) -> Read<Following> {
@@ -215,6 +217,8 @@ impl MessageStore for MessageStorage {
     fn oldest(&self, end: End) -> Oldest {
         match end {
             End::BeforeMs(ms) => self.times.before(ms),
+            End::FirstStampedSince(ms) => self.times.before_first_stamped_since(ms),
+            End::LastStampedBefore(ms) => self.times.up_to_last_stamped_before(ms),
             End::BeforeBytes(bytes) => self.times.before_newest(bytes),
         }
     }

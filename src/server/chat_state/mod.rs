@@ -14,6 +14,7 @@
 //! | [`certificates`] | what was ordered through ACME | CERTIFICATE |
 //! | [`settings`] | the chat's own settings | SETTINGS |
 //! | [`audit`] | the audit trail | changes of rights |
+//! | [`jumps`] | the jumps of the log time that are not confirmed | NOOP, AUDIT |
 //! | [`sites`] | the homes of rooms and accounts, and what waits for them | SITE |
 //!
 //! The state depends on the entries alone: not on a clock, randomness, or the server. So servers that applied the same
@@ -49,6 +50,7 @@ pub(crate) mod export;
 pub(crate) mod files;
 mod firing;
 pub(crate) mod imports;
+pub(crate) mod jumps;
 pub(crate) mod mail;
 pub(crate) mod marks;
 pub mod messages;
@@ -103,6 +105,8 @@ pub(crate) struct Now {
     pub(crate) index: Index,
     /// The log time: its [timestamp](crate::domain::timestamp), in milliseconds since 1970.
     pub(crate) ms: u64,
+    /// How far [`removal_ms`](Self::removal_ms) lags behind the log time.
+    held_ms: u64,
     pub(crate) rules: upgrade::RulesVersion,
 }
 
@@ -110,6 +114,7 @@ pub(crate) struct Now {
 #[derive(Clone, Debug, Default)]
 pub struct ReplicatedStorage {
     pub(crate) now: Now,
+    pub(crate) jumps: jumps::Jumps,
     pub(crate) people: People,
     pub(crate) rooms: rooms::Rooms,
     pub(crate) messages: MessageStorage,

@@ -3,7 +3,7 @@
 
 use super::accounts::AccountEntry;
 use super::messages::revisions::goes_to_room;
-use super::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7};
+use super::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::upgrade::UPGRADE_SINCE;
 use super::{Change, Overview};
 use crate::domain::content::home::TeamChange;
@@ -31,6 +31,16 @@ impl Overview<'_> {
     /// Whether a `RULES_0_7` should take the place of a `RULES_0_6`. Without it, version 0.6 can still read the data.
     pub(crate) fn prefers_rules_0_7(self) -> bool {
         self.0.people.has_programs()
+    }
+
+    /// Whether a `RULES_0_8` should precede a jump to `clock_ms`. A forgotten session alone is no reason, because its client logs in again.
+    pub(crate) fn needs_rules_for_jump(self, clock_ms: u64) -> bool {
+        let (people, now) = (&self.0.people, self.0.now);
+        now.has_rules(V0_5)
+            && !now.has_rules(V0_8)
+            && (people.next_expiry_ms().is_some_and(|ms| ms <= clock_ms)
+                || people.open_invitations(clock_ms).len() < people.open_invitations(now.ms).len()
+                || self.0.files.first_expired(clock_ms).is_some())
     }
 
     /// Whether `change` uses something that `version` has brought.

@@ -31,10 +31,11 @@ use super::chain::{Chain, Link};
 use super::enrolment::JoinTokens;
 use super::files::KnownFile;
 use super::imports::Imports;
+use super::jumps::Jumps;
 use super::marks::AccountRooms;
 use super::marks::notes::UserNotes;
 use super::messages::pins::Pins;
-use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
+use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory, SavedMarks};
 use super::names::OldNames;
 use super::people::former::{FormerAccounts, RemovedAccounts};
 use super::people::organisation::Team;
@@ -45,7 +46,7 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
-use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7};
+use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -55,7 +56,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 10;
+const VERSION: u32 = 11;
+/// The version that is written between a `RULES_0_7` and a `RULES_0_8`. Version 0.7 of the program reads it.
+const VERSION_OF_0_7: u32 = 10;
 /// The version that is written between a `RULES_0_6` and a `RULES_0_7`. Version 0.6 of the program reads it.
 const VERSION_OF_0_6: u32 = 9;
 /// The version that is written between a MIGRATE and a `RULES_0_6`. Version 0.5 of the program reads it.
@@ -121,6 +124,11 @@ struct Head {
     settings: ChatSettings,
     #[serde(default, skip_serializing_if = "Joins::is_empty")]
     joins: Joins,
+    #[serde(default, skip_serializing_if = "Jumps::is_empty")]
+    jumps: Jumps,
+    /// Present while the history has wrong timestamps. It then takes the place of the marks in `history`, which older servers read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    marks: Option<SavedMarks>,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -263,7 +271,8 @@ impl ReplicatedStorage {
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.now.has_rules(V0_7) => VERSION,
+                Some(_) if self.now.has_rules(V0_8) => VERSION,
+                Some(_) if self.now.has_rules(V0_7) => VERSION_OF_0_7,
                 Some(_) if self.now.has_rules(V0_6) => VERSION_OF_0_6,
                 Some(_) if self.now.has_rules(V0_5) => VERSION_OF_0_5,
                 Some(_) if !self.sites.is_empty() => VERSION_WITH_LISTS,
@@ -291,6 +300,8 @@ impl ReplicatedStorage {
             sites: self.sites.clone(),
             settings: self.settings.clone(),
             joins: self.rooms.joins.to_saved(),
+            jumps: self.jumps.clone(),
+            marks: self.messages.saved_marks(),
             lines: self.people.sessions().len()
                 + notes
                 + self.files.by_number().len()
@@ -369,16 +380,19 @@ impl ReplicatedStorage {
             return Err(lines.fault(reason));
         }
         let rules = match head.version {
-            VERSION => V0_7,
+            VERSION => V0_8,
+            VERSION_OF_0_7 => V0_7,
             VERSION_OF_0_6 => V0_6,
             VERSION_OF_0_5 => V0_5,
             VERSION_WITH_LISTS | VERSION_WITHOUT_SITES => V0_4,
             _ => V0_2,
         };
-        let now = Now { index: head.applied, ms: head.log_time_ms, rules };
+        let held_ms = head.jumps.removal_held_ms(head.log_time_ms);
+        let now = Now { index: head.applied, ms: head.log_time_ms, held_ms, rules };
         let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
         let mut storage = Self {
             now,
+            jumps: head.jumps,
             people: People::restored(head.accounts, removed, head.team.team, now),
             rooms: Rooms::restored(head.access, head.joins),
             trail: head.oversight.trail,
@@ -423,6 +437,7 @@ impl ReplicatedStorage {
         }
         let messages = rooms.finish().map_err(|reason| SnapshotError { line: 1, reason })?;
         storage.messages = messages.with_notes(head.team.pins, head.forgotten_ms);
+        storage.messages.restore_marks(head.marks, now.ms, storage.jumps.latest_ms(now.ms));
         storage.messages.has_shared_blocks().then(|| storage.now.note_conversion());
         Ok(storage)
     }

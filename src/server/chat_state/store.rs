@@ -181,8 +181,12 @@ pub(crate) enum Seek {
 /// Where the [oldest](MessageStore::oldest) messages end.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum End {
-    /// Before this time, in milliseconds since 1970.
+    /// Before this time, in milliseconds since 1970. A wrong timestamp [counts as another time](super::messages::times).
     BeforeMs(u64),
+    /// Before the first message whose own timestamp is this time, or later.
+    FirstStampedSince(u64),
+    /// At the last message whose own timestamp is before this time.
+    LastStampedBefore(u64),
     /// Where at least this many [bytes on disk](Count::DiskBytes) follow.
     BeforeBytes(u64),
 }

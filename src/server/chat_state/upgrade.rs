@@ -1,4 +1,4 @@
-//! UPGRADE, MIGRATE, `RULES_0_6` and `RULES_0_7`: the entries from which on the rules of versions 0.4 to 0.7 apply.
+//! UPGRADE, MIGRATE, and `RULES_0_6` to `RULES_0_8`: the entries from which on the rules of versions 0.4 to 0.8 apply.
 //!
 //! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
 //! [removed account](super::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
@@ -19,8 +19,11 @@
 //! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations),
 //! and the first refused [mail](super::mail), replaced address or forgotten password. At a site, it precedes the first deletion, edit, change of a home or dropped room.
 //! It also precedes an edit whose mention may be mailed, and the erasure of one among several reactions under a name.
+//!
+//! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
+//! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first unconfirmed jump that lets a token, an invitation or an upload expire.
 
-use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7};
+use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
 use crate::domain::Kind;
@@ -35,6 +38,8 @@ pub(crate) const MIGRATE_SINCE: Release = Release(0, 5);
 pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
 /// The first release that knows `RULES_0_7`.
 pub(crate) const RULES_0_7_SINCE: Release = Release(0, 7);
+/// The first release that knows `RULES_0_8`.
+pub(crate) const RULES_0_8_SINCE: Release = Release(0, 8);
 
 /// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,6 +52,7 @@ pub(crate) enum RulesVersion {
     V0_5,
     V0_6,
     V0_7,
+    V0_8,
 }
 
 impl RulesVersion {
@@ -59,6 +65,7 @@ impl RulesVersion {
             V0_5 => "0.5",
             V0_6 => "0.6",
             V0_7 => "0.7",
+            V0_8 => "0.8",
         }
     }
 
@@ -70,6 +77,7 @@ impl RulesVersion {
             V0_5 => Some(Kind::Migrate),
             V0_6 => Some(Kind::Rules0_6),
             V0_7 => Some(Kind::Rules0_7),
+            V0_8 => Some(Kind::Rules0_8),
         }
     }
 }
@@ -93,7 +101,7 @@ impl ReplicatedStorage {
         if self.now.has_rules(version) || lacks_migration {
             return Effect::Duplicate;
         }
-        if version == V0_7 && !self.now.has_rules(V0_6) {
+        if version >= V0_7 && !self.now.has_rules(V0_6) {
             self.people.record_tokens_before_0_6();
         }
         self.now.rules = version;

@@ -49,8 +49,8 @@ pub const SNAPSHOT_INDEX_MAX: Index = NUMBER_MAX / 2;
 /// All that the log knows about the meaning of its entries. The layer above provides it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::server) struct StateMachine {
-    /// The NOOP with which a leader begins its term, at this time of its wall clock.
-    pub(in crate::server) first_of_term: fn(&NodeId, u64) -> Message,
+    /// The NOOP with which a leader begins its term after this log, at this time of its wall clock.
+    pub(in crate::server) first_of_term: fn(&NodeId, &EntryLog, u64) -> Message,
     /// How many of these committed entries are applied in one step: at least the first.
     pub(in crate::server) count_for_step: fn(&[Entry]) -> usize,
     pub(in crate::server) check_snapshot: CheckState,

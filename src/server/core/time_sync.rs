@@ -62,6 +62,11 @@ impl TimeSync {
         system_wall_ms.saturating_add_signed(offset_ms.round() as i64 + self.clock_error_ms)
     }
 
+    /// When the last valid answer arrived.
+    pub(crate) fn answered_at(&self) -> Option<Instant> {
+        self.chosen.as_ref().map(|answer| answer.at)
+    }
+
     /// The source of the time. `None` if no time server is configured.
     pub fn state(&self, now: Instant) -> Option<TimeState> {
         if self.servers.is_empty() {

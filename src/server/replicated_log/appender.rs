@@ -1,23 +1,27 @@
-//! The only way into the log. An [`Appender`] does four things for each entry, whether a client has sent it or the leader has made it:
+//! The only way into the log. An [`Appender`] does five things for each entry, whether a client has sent it or the leader has made it:
 //!
-//! 1. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs.
-//! 2. At a site, a new leader first begins an epoch.
-//! 3. It checks that the log has space.
-//! 4. It gives the entry its timestamp.
+//! 1. It first marks a [jump of the clock](crate::server::chat_state::jumps).
+//! 2. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs.
+//! 3. At a site, a new leader first begins an epoch.
+//! 4. It checks that the log has space.
+//! 5. It gives the entry its timestamp.
 
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::timestamp::not_before;
+use crate::domain::timestamp::{is_jump, not_before};
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::jumps::JUMP_ID;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
 use crate::server::chat_state::upgrade::{
-    MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, UPGRADE_SINCE,
+    MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE,
 };
 use crate::server::chat_state::{Change, Overview, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::sites::Epoch;
+use crate::server::replicated_log::state_machine::last_timestamp;
+use crate::server::replicated_log::upkeep::clocks::Clocks;
 use crate::server::step::Step;
 
 /// What an [`Appender`] remembers.
@@ -34,6 +38,7 @@ pub(crate) struct AppenderNotes {
 pub(crate) struct Appender<'a> {
     pub(crate) storage: &'a ReplicatedStorage,
     pub(crate) log: &'a mut LogReplica,
+    pub(crate) clocks: &'a Clocks,
     pub(crate) notes: &'a mut AppenderNotes,
 }
 
@@ -46,9 +51,47 @@ impl Appender<'_> {
 
     /// Appends the entries that must precede `entry`, and returns whether the log then has space for `entry`.
     pub(super) fn prepare_for(&mut self, entry: &Message, change: &Change, step: &Step) -> bool {
+        if !self.mark_jump(step) {
+            return false;
+        }
         self.upgrade_for(entry, change, step);
         self.begin_epoch(step);
         step.log.takes_more() && self.log.takes_proposals()
+    }
+
+    /// The log time after all entries, also those that are not applied.
+    pub(crate) fn latest_ms(&self) -> u64 {
+        last_timestamp(self.log.log(), self.storage.applied()).unwrap_or(self.storage.log_time_ms())
+    }
+
+    /// Marks a jump of the clock that nothing confirms. Returns whether an entry with the time of `step` may follow.
+    fn mark_jump(&mut self, step: &Step) -> bool {
+        let (latest_ms, clock_ms) = (self.latest_ms(), step.wall_ms);
+        if latest_ms == 0 || !is_jump(latest_ms, clock_ms) || self.clocks.confirm(step) {
+            return true;
+        }
+        // What the jump lets expire is known when all entries are applied.
+        if self.storage.applied() < self.log.last() || !step.log.takes_more() {
+            return false;
+        }
+        let leader = self.log.membership.node_id.clone();
+        if Overview(self.storage).needs_rules_for_jump(clock_ms)
+            && self.log.member_before(RULES_0_8_SINCE).is_none()
+            && let Some(index) =
+                self.log.propose(Message::of(Kind::Rules0_8, leader.as_str()), step)
+        {
+            log::info!("from entry {index} on the log needs version 0.8");
+        }
+        let mark = Message::of(Kind::Noop, leader.as_str()).with_id(JUMP_ID);
+        let is_marked = self.stamp_and_append(mark, step).is_some();
+        if is_marked {
+            let minutes = latest_ms.abs_diff(clock_ms) / 60_000;
+            let side = if clock_ms < latest_ms { "behind" } else { "ahead of" };
+            log::warn!(
+                "the clock is {minutes} min {side} the log; roundtable explain says what waits"
+            );
+        }
+        is_marked
     }
 
     pub(super) fn stamp_and_append(&mut self, entry: Message, step: &Step) -> Option<Index> {

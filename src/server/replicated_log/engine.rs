@@ -11,11 +11,12 @@ use super::pipeline::{is_forwarded, is_late};
 use super::queries::describe_room;
 use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
+use super::upkeep::clocks::LogHeartbeat;
 use super::{LogEngine, is_used, keep_while_used, settings, sites};
 use crate::domain::content::settings::Report;
 use crate::domain::content::{
-    ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
-    OrderStatus, Position, Presence, Release, Rule, Welcome, Wishes,
+    ClientJoin, ClusterStatus, DiskMark, ErrorContent, Hello, JoinRoom, Limit, OrderStatus,
+    Position, Presence, Release, Rule, Welcome, Wishes,
 };
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
@@ -143,10 +144,9 @@ impl Engine for LogEngine {
                 Ok(true)
             }
             Kind::Heartbeat => {
-                let beat: Heartbeat = parse(msg)?;
-                if let Some(clock_ms) = beat.clock_ms {
-                    self.clocks.note(from, clock_ms, step.now);
-                }
+                let beat: LogHeartbeat = parse(msg)?;
+                self.clocks.note(from, &beat, step.now);
+                let beat = beat.heartbeat;
                 if let Some(synced) = beat.synced {
                     self.log.membership.disks.note_synced(from, synced, beat.kept, step.now);
                 }
@@ -350,6 +350,7 @@ impl Engine for LogEngine {
         status.order = Some(OrderStatus { waits_for, ..self.log.status() });
         let reader = self.storage.now.rules.oldest_reader();
         status.operation.data_version = status.operation.version.is_some().then(|| reader.into());
+        status.operation.clock_jump = self.clock_jump(core);
         status.operation.team = self.storage.people.team_name().into();
         status.operation.unreadable_entries = self.storage.unreadable_entries;
         status.logins = Some(self.logins.status());

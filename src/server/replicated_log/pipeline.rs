@@ -140,7 +140,8 @@ impl Drop for Applying {
 
 impl LogEngine {
     pub(crate) fn appender(&mut self) -> Appender<'_> {
-        Appender { storage: &self.storage, log: &mut self.log, notes: &mut self.pipeline.appender }
+        let Self { storage, log, clocks, pipeline, .. } = self;
+        Appender { storage, log, clocks, notes: &mut pipeline.appender }
     }
 
     /// Queues `entry` for the leader, if the sender of `request` may write now. It counts as `bytes` of the sender's allowance.
@@ -244,6 +245,7 @@ impl LogEngine {
 
     /// Finishes a batch of steps: forwards what waits for the leader, sends the log's messages, and applies committed entries.
     pub(super) fn settle_log(&mut self, core: &mut Core, step: &Step) {
+        let before_ms = self.storage.log_time_ms();
         self.write_presence(core, step);
         self.pass_on(core, step);
         self.keeper().hear_store(core, step);
@@ -265,6 +267,7 @@ impl LogEngine {
         }
         self.send_applied(core, &mut unsent, step);
         self.listeners.tell_changed_accounts(&mut self.storage, before, core, step);
+        self.announce_jump(core, before_ms, step);
         core.tell_departures(step);
         self.pump_feeds(core, step);
         self.keep_up(core, step);

@@ -3,10 +3,11 @@
 use crate::domain::content::TermStart;
 use crate::domain::ids::partners;
 use crate::domain::message::kind::EFFORT_MAX;
-use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
+use crate::domain::timestamp::is_jump;
+use crate::domain::{Entry, Incarnation, Index, Kind, Message, NodeId};
 use crate::server::chat_state::{KEEPS_APART, ReplicatedStorage};
-use crate::server::consensus::StateMachine;
 use crate::server::consensus::raft::{RaftNode, RaftTiming};
+use crate::server::consensus::{EntryLog, StateMachine};
 
 /// The entries are those of the chat, and a snapshot is a [`ReplicatedStorage`].
 pub(super) const CHAT: StateMachine = StateMachine {
@@ -18,11 +19,18 @@ pub(super) const CHAT: StateMachine = StateMachine {
 };
 
 /// The first entry of the term of `leader`: a no-op for the chat, which also converts old names.
-pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message {
+pub(in crate::server) fn first_of_term(leader: &NodeId, log: &EntryLog, wall_ms: u64) -> Message {
     let noop = Message::of(Kind::Noop, leader.as_str()).with_id(KEEPS_APART);
-    // The first log time of a cluster is its first leader's.
-    Message { timestamp: Some(wall_ms), ..noop }
+    // The first log time of a cluster is its first leader's. Only the appender may let the log time jump, because it marks that.
+    let is_near =
+        last_timestamp(log, log.base()).map_or(log.base() == 0, |ms| !is_jump(ms, wall_ms));
+    Message { timestamp: is_near.then_some(wall_ms), ..noop }
         .with_content(&TermStart { converts_names: true, ..TermStart::default() })
+}
+
+/// The last timestamp among the entries after the index `after`.
+pub(super) fn last_timestamp(log: &EntryLog, after: Index) -> Option<u64> {
+    (after + 1..=log.last()).rev().find_map(|seq| log.read(seq)?.timestamp)
 }
 
 fn count_for_step(entries: &[Entry]) -> usize {

@@ -138,14 +138,14 @@ impl Server for ApiLink<'_> {
     fn log_since(&self, left_ms: u64) -> Option<LogSince> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let engine = node.log_engine()?;
-            let up_to =
-                |ms: u64| engine.storage.messages.oldest(End::BeforeMs(ms.saturating_add(1)));
+            let (messages, after_ms) = (&engine.storage.messages, left_ms.saturating_add(1));
+            let up_to = |ms: u64| messages.oldest(End::LastStampedBefore(ms.saturating_add(1)));
             let (then, now) = (up_to(left_ms), up_to(engine.storage.log_time_ms()));
             Some(LogSince {
                 cluster: engine.log.cluster_id()?,
                 applied: engine.storage.applied(),
                 time_ms: engine.storage.log_time_ms(),
-                last_earlier: then.up_to,
+                last_earlier: messages.oldest(End::BeforeMs(after_ms)).up_to,
                 // A message from the future had a wrong clock.
                 first_later: Some(then.next).filter(|next| *next <= now.up_to),
             })

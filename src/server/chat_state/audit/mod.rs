@@ -20,15 +20,19 @@ pub(crate) mod acts;
 const RECORDS_MAX: usize = 5000;
 /// An admin's visits to one room within this time are one record, in milliseconds.
 const VISIT_MS: u64 = 60 * 60 * 1000;
+/// What retention deletes in one room within a day is one record.
+const DAY_MS: u64 = 24 * VISIT_MS;
 const VISIT: &str = "read the private room {room} as an admin";
 /// What stands for an erased account. No user can have this name.
 const ERASED: &str = "(erased)";
 
-/// The records, oldest first. There are two lists, so that ordinary users cannot push out what admins have done.
+/// The records, oldest first. There are three lists, so that ordinary users and retention cannot push out what admins have done.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Trail {
     of_admins: VecDeque<Arc<Record>>,
     of_others: VecDeque<Arc<Record>>,
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    of_retention: VecDeque<Arc<Record>>,
     #[serde(skip)]
     actor: Actor,
     #[serde(skip)]
@@ -48,7 +52,7 @@ struct Actor {
 
 impl Trail {
     pub(crate) fn is_empty(&self) -> bool {
-        self.of_admins.is_empty() && self.of_others.is_empty()
+        self.of_admins.is_empty() && self.of_others.is_empty() && self.of_retention.is_empty()
     }
 
     /// The next entry is applied. Its changes are not recorded until somebody [acts](Self::act_as).
@@ -82,6 +86,26 @@ impl Trail {
             self.push(record);
         }
         Effect::Noted
+    }
+
+    /// Records that retention has `deleted` messages in `room_id`, or in all rooms if that is empty.
+    pub(super) fn note_retention(&mut self, room_id: &str, mut deleted: u64) {
+        if deleted == 0 {
+            return;
+        }
+        let (list, Now { index, ms, .. }) = (&mut self.of_retention, self.now);
+        let mut today = list.iter().rev().take_while(|record| record.ms / DAY_MS == ms / DAY_MS);
+        let earlier =
+            today.position(|record| record.room == room_id).map(|back| list.len() - 1 - back);
+        if let Some(earlier) = earlier.and_then(|position| list.remove(position)) {
+            deleted = deleted.saturating_add(earlier.deleted);
+        } else if list.len() >= RECORDS_MAX {
+            list.pop_front();
+        }
+        let messages = if deleted == 1 { "message" } else { "messages" };
+        let place = if room_id.is_empty() { "" } else { " in {room}" };
+        let act = format!("deleted {deleted} old {messages}{place} by retention");
+        list.push_back(Record { index, ms, deleted, ..Record::new(act, "", room_id) }.into());
     }
 
     fn push(&mut self, record: Record) {
@@ -124,7 +148,7 @@ impl Trail {
         most: usize,
         wanted: impl Fn(&Record) -> bool,
     ) -> Vec<Record> {
-        let all = self.of_admins.iter().chain(&self.of_others).rev();
+        let all = self.of_admins.iter().chain(&self.of_others).chain(&self.of_retention).rev();
         let mut found: Vec<_> = all.filter(|it| it.index < before && wanted(it)).collect();
         found.sort_by_key(|it| std::cmp::Reverse(it.index));
         let first = found.get(most - 1).map_or(0, |it| it.index);

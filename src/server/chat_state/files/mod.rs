@@ -156,11 +156,15 @@ impl Files {
         }
     }
 
-    /// Removes the uploads that have waited too long at the log time `now_ms`.
+    /// The first upload that has waited too long at the log time `now_ms`.
+    pub(super) fn first_expired(&self, now_ms: u64) -> Option<Index> {
+        let ((room_id, until_ms), number) = self.by_owner.first()?;
+        (room_id.is_none() && *until_ms < now_ms).then_some(*number)
+    }
+
+    /// Removes all such uploads.
     pub(crate) fn expire(&mut self, now_ms: u64) {
-        while let Some(&((None, until_ms), number)) = self.by_owner.first()
-            && until_ms < now_ms
-        {
+        while let Some(number) = self.first_expired(now_ms) {
             self.remove(number);
         }
     }

@@ -52,6 +52,21 @@ impl Marks {
         }
     }
 
+    /// Sets read markers and the times in inboxes back to `now_ms` if they are after `latest_ms`. A marker from a clock that was
+    /// ahead would make all messages count as read until its date, and no marker could reach such an item.
+    pub(crate) fn end_future_times(&mut self, now_ms: u64, latest_ms: u64) {
+        let set_back = |ms: &mut u64| *ms = if *ms > latest_ms { now_ms } else { *ms };
+        for notes in
+            self.notes.values_mut().filter(|notes| notes.read.values().any(|ms| *ms > latest_ms))
+        {
+            Arc::make_mut(notes).read.values_mut().for_each(set_back);
+        }
+        let lists = self.by_user.values_mut();
+        for rooms in lists.filter(|rooms| rooms.inbox.iter().any(|item| item.ms > latest_ms)) {
+            Arc::make_mut(rooms).inbox.iter_mut().for_each(|item| set_back(&mut item.ms));
+        }
+    }
+
     fn change_notes(&mut self, user: &str, change: impl FnOnce(&mut UserNotes)) {
         let notes = self.notes.entry(user.into()).or_default();
         change(Arc::make_mut(notes));

@@ -10,6 +10,9 @@ use crate::server::chat_state::store::{MessageStore, Needs};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7};
 use crate::server::chat_state::{Change, Effect, MessageEditor};
 
+/// The id of a FORGET or ERASE that gets a record in the audit trail. The entries of older leaders have no id, and no record.
+pub(crate) const RETENTION_ID: &str = "retention";
+
 /// The old messages that `entry` drops, and their room; no room means all rooms.
 pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
     Change::of(entry).dropped(&entry.room_id)

@@ -60,7 +60,8 @@ impl ReplicatedStorage {
 impl MessageStorage {
     pub fn last_before(&self, since_ms: u64) -> Index {
         let least = self.times.before(since_ms).up_to;
-        let of_room = |room: &Room| room.patiently(|| room.last_before(since_ms, least));
+        let of_room =
+            |room: &Room| room.patiently(|| room.last_before(since_ms, least, &self.times));
         self.rooms.values().map(of_room).fold(least, Index::max)
     }
 

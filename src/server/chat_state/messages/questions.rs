@@ -1,6 +1,7 @@
 //! Small questions about the stored messages.
 
 use super::MessageStorage;
+use super::times::Times;
 use crate::domain::content::bots::Moment;
 use crate::domain::content::{HistoryRequest, HistoryStart};
 use crate::domain::{Index, Message};
@@ -40,6 +41,30 @@ impl MessageStorage {
         self.summary(room_id).is_some()
     }
 
+    /// The number of messages in all rooms, without deleted ones.
+    pub(crate) fn count_messages(&self) -> u64 {
+        self.amount.messages
+    }
+
+    /// At most this many messages of `room_id` count as posted before `ms`. Reads no block.
+    pub(crate) fn count_at_most_before(&self, room_id: &str, ms: u64) -> u64 {
+        let Some(room) = self.rooms.get(room_id) else { return 0 };
+        let is_old =
+            |seq: Index, stamp: u64| self.times.corrected_time_of(seq).unwrap_or(stamp) < ms;
+        let blocks =
+            room.blocks().map(|block| block.head).filter(|head| is_old(head.first, head.ms.0));
+        let tail = room
+            .tail()
+            .rows
+            .iter_from(0)
+            .filter(|row| row.link.is_none() && is_old(row.seq, row.ms));
+        blocks.map(|head| u64::from(head.messages)).sum::<u64>() + tail.count() as u64
+    }
+
+    pub(in crate::server::chat_state) fn times_mut(&mut self) -> &mut Times {
+        &mut self.times
+    }
+
     /// The number of messages of `user` in all rooms. It may include some that were dropped.
     pub(crate) fn count_sent_by(&self, user: &str) -> u64 {
         self.rooms.values().map(|room| room.count_sent_by(user)).sum()
@@ -77,13 +102,30 @@ impl MessageStorage {
         Some(HistoryStart { after, until: self.forgotten_ms() })
     }
 
-    /// The index after which the answer to `asked` begins.
-    pub(crate) fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Read<Index> {
+    /// Like [`page`](MessageStore::page), for the answer to `asked`, and only after the index `least`.
+    pub(crate) fn history_page(
+        &self,
+        room_id: &str,
+        asked: &HistoryRequest,
+        least: Index,
+        mut take: impl FnMut(Index, Option<Message>) -> bool,
+    ) -> Read<()> {
         let (history, before) = (self.history(), asked.before.unwrap_or(Index::MAX));
         let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
         let first = last.map_or(Ok(None), |last| history.seek(room_id, last))?;
         let earlier = history.last_before(room_id, asked.since)?;
-        Ok(asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier))
+        let after =
+            asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(least);
+        let mut goes_on = true;
+        for ahead in self.times.stamped_ahead(asked.since, after..earlier) {
+            self.page(room_id, ahead.start, |seq, said| {
+                let is_wanted =
+                    said.as_ref().is_none_or(|said| said.timestamp >= Some(asked.since));
+                goes_on = goes_on && (seq > ahead.end || !is_wanted || take(seq, said));
+                goes_on && seq < ahead.end
+            })?;
+        }
+        if goes_on { self.page(room_id, after.max(earlier), take) } else { Ok(()) }
     }
 
     /// The same without waiting.

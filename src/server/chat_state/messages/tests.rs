@@ -163,7 +163,7 @@ fn check(store: &MessageStorage, plain: &Plain, after: Index) {
     assert_eq!(store.oldest(End::BeforeMs(after)).up_to, earlier);
     // As if the marks of times were thinned out.
     let room = store.room("lobby").unwrap();
-    assert_eq!(read(store, |_| room.last_before(after, 0)), earlier);
+    assert_eq!(read(store, |_| room.last_before(after, 0, &Times::default())), earlier);
 }
 
 fn check_totals(store: &impl MessageStore, plain: &Plain) {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::block::{Block, Head, Part, entry_of};
 use super::room::RoomNotes;
-use super::times::Times;
+use super::times::{SavedMarks, Times};
 use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
 use crate::domain::ids::Name;
 use crate::domain::{Entry, Index, Kind, Message};
@@ -226,6 +226,30 @@ impl MessageStorage {
             has_blocks: self.has_shared_blocks(),
             rooms,
         }
+    }
+
+    /// The marks with their timestamps, if one of those is wrong.
+    pub(in super::super) fn saved_marks(&self) -> Option<SavedMarks> {
+        self.times.has_wrong_timestamps().then(|| self.times.to_saved())
+    }
+
+    /// Takes the `saved` marks of a snapshot with the log time `now_ms`. Without any, repairs the marks that an older version has made.
+    pub(in super::super) fn restore_marks(
+        &mut self,
+        saved: Option<SavedMarks>,
+        now_ms: u64,
+        latest_ms: u64,
+    ) {
+        if let Some(saved) = saved {
+            self.times = saved.into();
+            return;
+        }
+        let known = self.rooms.values().flat_map(|room| {
+            let blocks = room.blocks().map(|block| (block.head.last, block.head.ms.1));
+            let tail = room.tail().rows.iter_from(0).filter(|row| row.link.is_none());
+            blocks.chain(tail.map(|row| (row.seq, row.ms)))
+        });
+        self.times.repair(known, now_ms, latest_ms);
     }
 
     /// The number of lines that the [copy](Self::freeze) passes on.

@@ -27,9 +27,9 @@ use crate::domain::content::{
 };
 use crate::domain::webhook::Webhook;
 use crate::domain::{Index, TokenId};
-use crate::server::chat_state::Denial;
 use crate::server::chat_state::mail::Mailbox;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::{Denial, Now};
 
 pub(crate) mod before_0_6;
 mod changes;
@@ -262,11 +262,11 @@ impl Account {
     }
 
     /// Adds `token`, or renews it. A lasting one names its `device`.
-    fn add_token(&mut self, token: NewToken, device: String, now_ms: u64) -> Result<(), Denial> {
+    fn add_token(&mut self, token: NewToken, device: String, now: Now) -> Result<(), Denial> {
         if token.id.is_lasting() && !self.takes_password() {
             return Err(Denial::Forbidden("this account does not log in with a password alone"));
         }
-        self.drop_expired(now_ms);
+        self.drop_expired(now.removal_ms());
         if self.tokens.len() >= TOKENS_MAX {
             return Err(Denial::TooManyTokens);
         }
@@ -274,7 +274,7 @@ impl Account {
         let device = renewed.map_or(device, |known| known.device);
         self.tokens.insert(
             token.id,
-            KnownToken { device, ..KnownToken::new(token, false, now_ms) }.into(),
+            KnownToken { device, ..KnownToken::new(token, false, now.ms) }.into(),
         );
         Ok(())
     }

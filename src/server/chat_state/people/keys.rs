@@ -12,7 +12,7 @@ use super::People;
 use super::sessions::SESSION_KEPT_MS;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Index, Message};
-use crate::server::chat_state::{Denial, Effect};
+use crate::server::chat_state::{Denial, Effect, Now};
 
 /// The most keys of an account. Looking through all takes about 10 microseconds.
 const KEYS_MAX: usize = 10_000;
@@ -43,12 +43,13 @@ impl Keys {
         (!is_over(*used_ms, now_ms)).then_some(found)
     }
 
-    fn push(&mut self, id: KeyedId, index: Index, now_ms: u64) {
+    fn push(&mut self, id: KeyedId, index: Index, now: Now) {
         let all = Arc::make_mut(&mut self.0);
-        while all.len() >= KEYS_MAX || all.front().is_some_and(|it| is_over(it.2, now_ms)) {
+        while all.len() >= KEYS_MAX || all.front().is_some_and(|it| is_over(it.2, now.removal_ms()))
+        {
             all.pop_front();
         }
-        all.push_back((id, index, now_ms));
+        all.push_back((id, index, now.ms));
     }
 }
 
@@ -70,7 +71,7 @@ impl People {
         if let Some(id) = KeyedId::parse(&entry.message_id)
             && let Some(account) = self.accounts.get_mut(&entry.sender_id)
         {
-            account.keys.push(id, seq, self.now.ms);
+            account.keys.push(id, seq, self.now);
         }
     }
 }
@@ -83,13 +84,14 @@ mod tests {
     fn a_key_lasts_for_a_day_among_the_last_ones_and_through_a_snapshot() {
         let id = |n: u64| KeyedId { key: n.to_be_bytes(), message: [1; 4] };
         let mut keys = Keys::default();
-        (0..=KEYS_MAX as u64).for_each(|n| keys.push(id(n), n, 5));
+        let at = |ms| Now { ms, ..Now::default() };
+        (0..=KEYS_MAX as u64).for_each(|n| keys.push(id(n), n, at(5)));
         let mut keys: Keys = serde_json::from_str(&serde_json::to_string(&keys).unwrap()).unwrap();
         assert_eq!([0, 1].map(|n| keys.find(id(n), 5 + SESSION_KEPT_MS)), [None, Some(Ok(1))]);
         let other = KeyedId { message: [2; 4], ..id(1) };
         assert_eq!(keys.find(other, 5), Some(Err(Denial::KeyInUse)));
         assert_eq!(keys.find(other, 6 + SESSION_KEPT_MS), None);
-        keys.push(other, 20_000, 6 + SESSION_KEPT_MS);
+        keys.push(other, 20_000, at(6 + SESSION_KEPT_MS));
         assert_eq!(keys.0.len(), 1);
     }
 }

@@ -77,7 +77,7 @@ impl People {
 
     /// Forgets the sessions that were silent for too long. Returns the names of guests that are free now.
     pub(super) fn expire_sessions(&mut self) -> Vec<String> {
-        self.sessions.forget(self.now.ms)
+        self.sessions.forget(self.now.removal_ms())
     }
 
     /// For one entry of the account `user`, which has no client here: makes `id` its session, and the only one. Returns the real ones.

@@ -86,7 +86,7 @@ impl PeopleEditor<'_> {
             return Ok(false);
         }
         self.people.must_be(Role::Admin, id)?;
-        self.people.team.invitations = self.people.open_invitations(self.now.ms);
+        self.people.team.invitations = self.people.open_invitations(self.now.removal_ms());
         let invitations = &mut self.people.team.invitations;
         let act = match change {
             TeamChange::Name { name } => {

@@ -278,7 +278,10 @@ impl RaftNode {
         self.bully.leads();
         // `nextIndex` starts at the no-op, so that the first request carries it.
         self.follow_configuration(step.now);
-        self.append_own((self.tuning.machine.first_of_term)(&self.id, step.wall_ms), step);
+        self.append_own(
+            (self.tuning.machine.first_of_term)(&self.id, &self.log, step.wall_ms),
+            step,
+        );
         self.reads.ask_again();
         self.heartbeat(step);
     }

@@ -1,10 +1,10 @@
 //! AUDIT: an admin or an operator reads the trail. Servers add the acts that have no other entry, and an operator's command adds the
-//! consequences that the operator has accepted.
+//! consequences that the operator has accepted, or confirms the time.
 
 use super::account::operator_session;
 use super::presence::NOBODY;
 use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step, must_all_run};
-use crate::domain::content::audit::{AuditPage, AuditRequest, Record};
+use crate::domain::content::audit::{AuditPage, AuditRequest, Record, TIME_CONFIRMED};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -37,9 +37,11 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if !session.is_empty() {
         engine.storage.people.must_be(Role::Admin, session).map_err(|it| it.of(msg))?;
     }
-    let AuditRequest { before, name, accepted } =
+    let AuditRequest { before, name, accepted, confirmed_ms } =
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
-    if !accepted.is_empty() {
+    let confirmation = confirmed_ms.map(|ms| Record { ms, ..Record::new(TIME_CONFIRMED, "", "") });
+    let consequence = || Record::new(format!("accepted: {accepted}"), "", "");
+    if let Some(record) = confirmation.or_else(|| (!accepted.is_empty()).then(consequence)) {
         if !session.is_empty() || accepted.len() > ACCEPTED_BYTES_MAX {
             let rule = format!(
                 "only an operator can add to the audit trail, and at most {ACCEPTED_BYTES_MAX} bytes at once"
@@ -49,7 +51,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         check_id(msg)?;
         must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
         let request = Request { session: author, ..request };
-        let entry = request.entry(&Record::new(format!("accepted: {accepted}"), "", ""));
+        let entry = request.entry(&record);
         return engine.submit_change(core, request, author, entry);
     }
     engine.must_be_current(&conn.to_string(), msg)?;

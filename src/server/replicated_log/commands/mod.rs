@@ -170,7 +170,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
         T::TimeoutNow | T::ReadIndex | T::Update => &PLAIN,
-        T::Upgrade | T::Migrate | T::Rules0_6 | T::Rules0_7 => &PLAIN,
+        T::Upgrade | T::Migrate | T::Rules0_6 | T::Rules0_7 | T::Rules0_8 => &PLAIN,
     }
 }
 

@@ -7,7 +7,6 @@ use super::{LogEngine, Login, Logins};
 use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::timestamp::not_before;
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::accounts::factor::WithFactor;
 use crate::server::chat_state::{ReplicatedStorage, SESSION_KEPT_MS};
@@ -38,9 +37,8 @@ impl LogEngine {
         let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
         let registration = Registration {
             // Not the log time: after a quiet day, any entry before this one would make the new session look a day old.
-            since: join
-                .since
-                .unwrap_or_else(|| not_before(self.storage.log_time_ms(), step.wall_ms)),
+            // Not this clock alone either, because the leader's may be far ahead of it.
+            since: join.since.unwrap_or_else(|| self.storage.log_time_ms().max(step.wall_ms)),
             authenticated,
             checked: proof.checked,
             token: proof.token,
@@ -61,9 +59,10 @@ impl LogEngine {
             // No session expires because of this: half a day is left.
             return;
         }
+        let now_ms = self.storage.log_time_ms().max(step.wall_ms);
         for (session, client) in &core.clients {
             let Some(known) = self.storage.session(session) else { continue };
-            if step.wall_ms <= known.used_ms.saturating_add(RENEW_AFTER_MS) {
+            if now_ms <= known.used_ms.saturating_add(RENEW_AFTER_MS) {
                 continue;
             }
             // If it takes a day to commit this, the session counts as used until then, and may expire.

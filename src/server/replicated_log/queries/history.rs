@@ -8,7 +8,6 @@ use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::store::MessageStore;
 use crate::server::core::Blocked;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::notices::send_messages;
@@ -52,12 +51,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
         None => 0,
     };
-    let after = engine
-        .storage
-        .messages
-        .history_after(&msg.room_id, &asked)
-        .map_err(|_| engine.wait_as_current(request))?;
-    let paged = engine.storage.messages.page(&msg.room_id, after.max(since), |seq, said| {
+    let paged = engine.storage.messages.history_page(&msg.room_id, &asked, since, |seq, said| {
         read += said.as_ref().map_or(0, |said| said.content.text().len());
         if seq >= before {
             return false;

@@ -27,6 +27,7 @@ use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::search::{Query, Reading};
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::people::cards::zone_named;
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -188,13 +189,13 @@ fn begin_search(
             }
             ids => ids,
         };
-    let utc_offset_min = asked.utc_offset_min.unwrap_or(0);
+    let zone = (asked.time_zone.as_deref().and_then(zone_named), asked.utc_offset_min.unwrap_or(0));
     let reading = match (asked.typed, asked.strict) {
         (false, _) => Reading::Exact,
         (true, false) => Reading::Typed,
         (true, true) => Reading::Strict,
     };
-    let mut query = Query::resolve(&asked.query, user, utc_offset_min, reading, &ids_of)
+    let mut query = Query::resolve(&asked.query, user, zone, reading, &ids_of)
         .map_err(|fault| invalid(msg, &fault.to_string()))?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();
@@ -203,13 +204,13 @@ fn begin_search(
         return Ok(Some(SearchPage::default()));
     }
     // The range may be a little too wide. The query checks the time of each message.
-    let (before, all) =
-        (|ms| engine.storage.messages.oldest(End::BeforeMs(ms)), engine.storage.applied() + 1);
+    let (messages, all) = (&engine.storage.messages, engine.storage.applied() + 1);
+    let before = |ms| messages.oldest(End::LastStampedBefore(ms));
     let end = query
         .before_ms
         .map_or(all, |ms| before(ms).next.max(engine.storage.imports.last_before(ms) + 1).min(all));
     let is_by_time = !engine.storage.sites.is_empty();
-    let range = query.since_ms.map_or(0, |ms| before(ms).up_to + 1)
+    let range = query.since_ms.map_or(0, |ms| messages.oldest(End::FirstStampedSince(ms)).up_to + 1)
         ..end.min(asked.before.filter(|_| !is_by_time).unwrap_or(end));
     let owner = core.conns.get(&conn).map(|known| match &known.login {
         Some(user) => (Some(user.clone()), None),

@@ -74,14 +74,29 @@ pub(crate) fn why_not_erase(log: &LogReplica) -> Option<String> {
     log.why_not_all_run(ERASE_SINCE)
 }
 
+/// An ERASE of the leader in `room_id`.
+pub(super) fn erase_entry(core: &Core, room_id: &str, erase: &impl Serialize) -> Message {
+    let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
+    Message { session: Some("operator".into()), ..entry.with_content(erase) }
+}
+
 impl Erased {
-    /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.
-    pub(crate) fn append_erase(
+    fn append_erase(
         &mut self,
         appender: &mut Appender,
         core: &Core,
         room_id: &str,
         erase: &impl Serialize,
+        step: &Step,
+    ) -> Option<Index> {
+        self.append_if_known(appender, erase_entry(core, room_id, erase), step)
+    }
+
+    /// Leader: appends the ERASE `entry`, if all servers know that type. Returns its index.
+    pub(super) fn append_if_known(
+        &mut self,
+        appender: &mut Appender,
+        entry: Message,
         step: &Step,
     ) -> Option<Index> {
         if let Some(reason) = why_not_erase(appender.log) {
@@ -92,8 +107,6 @@ impl Erased {
             }
             return None;
         }
-        let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
-        let entry = Message { session: Some("operator".into()), ..entry.with_content(erase) };
         appender.append_own(entry, step)
     }
 

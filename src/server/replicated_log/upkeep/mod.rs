@@ -10,6 +10,7 @@
 
 use std::time::{Duration, Instant};
 
+use self::clocks::LogHeartbeat;
 use self::compaction::Compaction;
 use self::copies::Hashes;
 use self::erasure::Erased;
@@ -18,10 +19,10 @@ use super::appender::Appender;
 use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
 use super::{LogEngine, refuse_all, settings};
-use crate::domain::{Entry, Index, NodeId, Term};
+use crate::domain::{Index, NodeId, Term};
 use crate::server::ServerState;
 use crate::server::chat_state::Overview;
-use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::{Decoded, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
@@ -58,6 +59,9 @@ pub(super) struct Upkeep {
     erased: Erased,
     /// Leader: the last entry that it has appended for a timer.
     fired: Index,
+    new_timers: timers::NewTimers,
+    /// Leader: the last entry with which it has confirmed the time.
+    confirmed: Index,
     /// When to look for old messages next (`--retain`).
     forget_at: Option<Instant>,
     /// When to compare the clients here with the log next.
@@ -106,6 +110,7 @@ pub(crate) fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant)
 impl LogEngine {
     /// The regular check of the log and of what waits for it.
     pub(crate) fn check_log(&mut self, core: &mut Core, step: &Step) {
+        self.clocks.watch(&self.storage, &core.time_sync, step);
         let step = &self.clocks.corrected(step);
         settings::follow(self, core, step);
         count_founders(&mut self.log, core, step);
@@ -126,12 +131,13 @@ impl LogEngine {
         let is_leader = self.log.state() == ServerState::Leader;
         self.services.push.tick(self.storage.applied(), is_leader, step.now);
         if is_leader {
+            self.keep_time(core, step);
             settings::push::append_missing_choice(self, core, step);
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
                 self.forget_when_due(core, step);
             }
-            let Self { storage, log, pipeline, .. } = self;
-            let appender = &mut Appender { storage, log, notes: &mut pipeline.appender };
+            let Self { storage, log, clocks, pipeline, .. } = self;
+            let appender = &mut Appender { storage, log, clocks, notes: &mut pipeline.appender };
             self.upkeep.fire_timers(appender, step);
             self.upkeep.erased.erase_next(appender, core, step);
             self.copies.start_chain_if_lost(appender, core, step);
@@ -167,7 +173,8 @@ impl LogEngine {
     }
 
     /// Notes an entry that was applied.
-    pub(super) fn note_applied(&mut self, entry: &Entry) {
+    pub(super) fn note_applied(&mut self, entry: &Decoded) {
+        self.upkeep.new_timers.note(&self.storage, entry);
         self.upkeep.compaction.note_applied(entry);
         self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
     }
@@ -190,7 +197,7 @@ impl LogEngine {
         core.follow_leader(now.0.as_ref(), now.1.as_ref(), step);
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
-        (self.upkeep.erased, self.upkeep.fired) = Default::default();
+        (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
         check_ready(&self.storage, &self.log, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
@@ -206,7 +213,9 @@ impl LogEngine {
         own.kept = self.log.kept();
         own.storage = Some(Overview(&self.storage).storage_status());
         own.clock_ms = Some(step.wall_ms);
-        core.failure_detector.send_heartbeat(step.cm, None, None);
+        let heartbeat = core.failure_detector.heartbeat(None, None);
+        let clock_unconfirmed = !self.clocks.is_own_confirmed(step);
+        core.failure_detector.send_beat(step.cm, &LogHeartbeat { heartbeat, clock_unconfirmed });
     }
 }
 

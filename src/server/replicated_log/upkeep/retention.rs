@@ -12,8 +12,8 @@
 //! `--retain-room` gives a room a shorter age. The leader then appends an ERASE, which is a FORGET for one room. It does the same for a
 //! room that has [brought its retention](crate::server::chat_state::retention) from another site.
 //!
-//! The age of a message depends on the log alone: the greatest timestamp in the log minus its own. In a quiet cluster the leader
-//! appends a NOOP in each [period](super::erasure), so that messages grow old there, too.
+//! The age of a message depends on the log alone: the log time minus its own. For a day after a [jump](super::clocks) ahead, the time
+//! before the jump counts instead.
 //!
 //! Price: dropping makes a block of each room anew. So it waits until it is worth the cost: up to an eighth more is kept than requested, but
 //! no message for more than a period beyond its age. With `--retain`, add an 8,000th of the time that the history covers.
@@ -22,13 +22,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::clocks::Clocks;
-use super::erasure::{period_ms, period_of};
+use super::erasure::{erase_entry, period_ms, period_of};
 use super::{Appender, LogEngine};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::jumps::LONG_WAIT_MS;
+use crate::server::chat_state::messages::dropped::RETENTION_ID;
 use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
-use crate::server::chat_state::{Decoded, ReplicatedStorage};
+use crate::server::chat_state::{Decoded, Overview, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::{Rules, keepers};
 use crate::server::settings::{NodeConfig, Retain};
@@ -76,21 +78,18 @@ impl LogEngine {
         let each =
             all.iter().map(|it| to_forget(&self.storage, &self.clocks, it.retain, config, step));
         if let Some(forget) = each.min_by_key(|it| it.as_ref().map(|it| it.up_to)).flatten() {
-            self.appender().append_own(Message::of(Kind::Forget, me).with_content(&forget), step);
+            let entry = Message::of(Kind::Forget, me).with_id(RETENTION_ID).with_content(&forget);
+            self.appender().append_own(entry, step);
         }
         for (room_id, age) in ages {
             if let Some(forget) =
                 to_forget_in(&self.storage, &self.clocks, &room_id, age, config, step)
             {
-                let Self { storage, log, pipeline, .. } = self;
-                let appender = &mut Appender { storage, log, notes: &mut pipeline.appender };
-                self.upkeep.erased.append_erase(
-                    appender,
-                    core,
-                    &room_id,
-                    &Erase::Old(forget),
-                    step,
-                );
+                let Self { storage, log, clocks, pipeline, .. } = self;
+                let appender =
+                    &mut Appender { storage, log, clocks, notes: &mut pipeline.appender };
+                let entry = erase_entry(core, &room_id, &Erase::Old(forget)).with_id(RETENTION_ID);
+                self.upkeep.erased.append_if_known(appender, entry, step);
             }
         }
     }
@@ -174,6 +173,21 @@ pub(crate) fn count_dropped(
     (counts.iter().map_while(|it| it.1.ok()).sum(), missed.or_else(|| rooms.next()).cloned())
 }
 
+/// At most this many messages have reached the age of their retention at the log time.
+pub(super) fn count_old_messages(engine: &LogEngine, core: &Core) -> u64 {
+    let (all, storage) = (keepers(engine, core, &engine.services.settings.values), &engine.storage);
+    let count = |room_id: &String| {
+        let brought = storage.settings.retentions.get(room_id).copied();
+        let age_ms = brought.unwrap_or_else(|| retention_of(&all, room_id)).age_ms?;
+        Some(
+            storage
+                .messages
+                .count_at_most_before(room_id, storage.log_time_ms().saturating_sub(age_ms)),
+        )
+    };
+    storage.messages.history().rooms(WhichRooms::All).filter_map(count).sum()
+}
+
 /// What `--retain` allows to drop, if that is worth it.
 fn to_forget(
     storage: &ReplicatedStorage,
@@ -191,7 +205,7 @@ fn to_forget(
             (history.oldest(old), history.oldest(overdue).up_to)
         }
     };
-    let is_due = bytes > 0 && (bytes >= history.count(Count::DiskBytes) / 8 || overdue > 0);
+    let is_due = overdue > 0 || bytes > 0 && bytes >= history.count(Count::DiskBytes) / 8;
     is_due.then_some(Forget { up_to, until_ms })
 }
 
@@ -228,6 +242,7 @@ fn age_limits(
 ) -> [u64; 2] {
     let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
     // A clock that is ahead must not make the servers drop too much.
-    let limit_ms = storage.log_time_ms().min(clocks.earliest_ms(step)).saturating_sub(age_ms);
+    let safe_ms = Overview(storage).safe_ms(storage.log_time_ms(), LONG_WAIT_MS);
+    let limit_ms = safe_ms.min(clocks.earliest_ms(step)).saturating_sub(age_ms);
     [limit_ms, limit_ms.saturating_sub(period_ms(config))]
 }

@@ -112,9 +112,11 @@ fn the_age_of_a_message_is_told_by_the_log() {
     let mut cluster = servers("sequencer", &["n1"], Retain::Age(hour), 20_000);
     let alice = cluster.member("n1", "alice", "lobby");
     say_many(&mut cluster, &alice, 0, 100);
+    cluster.set_wall_ahead(3_500_000);
+    cluster.advance(5000);
+    assert_eq!(dropped(&cluster, "n1"), 0, "they are not an hour old");
     cluster.set_wall_ahead(2 * 3_600_000);
     cluster.advance(5000);
-    assert_eq!(dropped(&cluster, "n1"), 0, "nobody has said so");
     say_many(&mut cluster, &alice, 100, 30);
     cluster.advance(3000);
     let (ids, starts) = read(&mut cluster, "n1", "reader");

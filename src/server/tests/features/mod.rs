@@ -3,6 +3,7 @@
 mod access;
 mod accounts;
 mod blocks;
+mod clocks;
 mod colleagues;
 mod erased;
 mod follower;

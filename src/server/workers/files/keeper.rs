@@ -14,8 +14,11 @@ use crossbeam_channel::{Receiver, select};
 
 use super::FileService;
 use super::Reach;
+use super::orders::now_ms;
 use crate::domain::Index;
 use crate::domain::content::operation::DiskStatus;
+use crate::server::chat_state::Overview;
+use crate::server::chat_state::jumps::LONG_WAIT_MS;
 use crate::server::replicated_log::period_ms;
 use crate::storage::uploads::FileId;
 
@@ -99,8 +102,11 @@ impl FileService<'_> {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Ok(true),
             _ => Err(error),
         };
+        let now_ms =
+            self.look(|engine, _| Overview(&engine.storage).safe_ms(now_ms(), LONG_WAIT_MS));
+        let now = SystemTime::UNIX_EPOCH + Duration::from_millis(now_ms);
         for id in present.difference(&wanted).filter(is_unwanted) {
-            let age = |since| SystemTime::now().duration_since(since).unwrap_or_default();
+            let age = |since| now.duration_since(since).unwrap_or_default();
             if is_full
                 || self
                     .folder

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use super::leader::{Job, Leader, TICK, Worker};
 use crate::domain::content::mail::{Mail, MailSettings};
 use crate::domain::{Kind, Message, Secret};
+use crate::server::chat_state::jumps::SHORT_WAIT_MS;
 use crate::server::chat_state::mail::{Change, Letter, MailEntry, Purpose};
 use crate::server::chat_state::store::Read;
 use crate::server::chat_state::{Overview, ReplicatedStorage};
@@ -213,8 +214,12 @@ impl Mailer {
         let ready = queued.into_iter().filter(|(queue, (user, letter))| {
             let is_quiet = letter.purpose == Purpose::Unread
                 && leader.state.people.is_quiet(user, leader.now_ms);
+            if leader.now_ms >= letter.until_ms() {
+                // After a jump of the clock, its time may only seem to be over.
+                return Overview(leader.state).safe_ms(leader.now_ms, SHORT_WAIT_MS)
+                    >= letter.until_ms();
+            }
             self.schedule.is_due(queue, letter, leader.now) && !is_quiet
-                || leader.now_ms >= letter.until_ms()
         });
         let next = ready.min_by_key(|(queue, (_, letter))| {
             (self.schedule.delayed(queue).map(|mail| mail.failed_at), letter.purpose, letter.ms)

@@ -1,6 +1,7 @@
 //! The questions to a room. Each reads only the blocks whose numbers do not answer it: mostly one.
 
 use super::super::block::{Head, entry_of};
+use super::super::times::Times;
 use super::super::{Details, Following, Item, Key, Read, Seek};
 use super::Room;
 use crate::domain::{Index, Message};
@@ -89,19 +90,27 @@ impl Room {
         })
     }
 
-    /// The last index with a time before `ms`, if that is after `least`.
-    pub(in super::super) fn last_before(&self, ms: u64, least: Index) -> Read<Index> {
+    /// The last index with a time before `ms`, if that is after `least`. Messages from a clock that was behind count as `times` says.
+    pub(in super::super) fn last_before(
+        &self,
+        ms: u64,
+        least: Index,
+        times: &Times,
+    ) -> Read<Index> {
         let late = self.notes.floors.iter().find(|(_, floor)| *floor >= ms);
         let end = late.map_or(Index::MAX, |(first, _)| *first);
-        let is_early = |head: &Head| head.has_times() && head.ms.0 < ms && head.first < end;
+        let may_be_early = |seq: Index| seq < end && times.corrected_time_of(seq) < Some(ms);
+        let is_early = |head: &Head| head.has_times() && head.ms.0 < ms && may_be_early(head.first);
         for at in self.parts_after(least).rev().filter(|at| is_early(self.head(*at))) {
             let head = self.head(at);
-            if head.ms.1 < ms && head.last != head.last_deletion && head.last < end {
+            if head.ms.1 < ms && head.last != head.last_deletion && may_be_early(head.last) {
                 return Ok(head.last);
             }
             let rows = self.rows(at)?;
             let rows = rows.iter_from(least + 1).take_while(|row| row.seq < end);
-            if let Some(row) = rows.filter(|row| !row.is_bare() && row.ms < ms).last() {
+            if let Some(row) =
+                rows.filter(|row| !row.is_bare() && row.ms < ms && may_be_early(row.seq)).last()
+            {
                 return Ok(row.seq);
             }
         }

@@ -134,7 +134,7 @@ impl PeopleEditor<'_> {
                 self.note("removed the account {user} with its messages", &name);
             }
             A::Token { name, token } => {
-                self.people.account_mut(&name)?.add_token(token, asked.device, now_ms)?;
+                self.people.account_mut(&name)?.add_token(token, asked.device, self.now)?;
                 if !is_of_operator || !token.id.is_lasting() {
                     self.note("made a token for {user}", &name);
                 }

@@ -294,7 +294,7 @@ impl PeopleEditor<'_> {
         if account.is_disabled {
             return Err(DISABLED);
         }
-        account.drop_expired(now_ms);
+        account.drop_expired(self.now.removal_ms());
         account.tokens.remove(&id);
         let replaced = account.surplus(source).and_then(|first| account.tokens.remove(&first));
         let token =

@@ -53,7 +53,7 @@ impl PeopleEditor<'_> {
             None => self.add_account(name, Account::new(self.now.index, Role::Member), ""),
         }
         let account = self.people.account_mut(name)?;
-        account.add_token(token, String::new(), self.now.ms)?;
+        account.add_token(token, String::new(), self.now)?;
         account.tokens.entry(token.id).and_modify(|known| known.webhook = Some(webhook.clone()));
         self.trail.note(Record::new("made a webhook for {user} in {room}", name, &webhook.room));
         self.edit_rooms().change_unrecorded(name, &webhook.room, MemberChange::Admit(Rank::Writer));
