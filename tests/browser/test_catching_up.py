@@ -133,6 +133,16 @@ class CatchingUp(Case):
         timers = self.ann.ask("TIMER", content={"kind": "list"})["content"]["timers"]
         self.assertEqual([datetime.fromtimestamp(timer["at"] / 1000, UTC).hour for timer in timers], [8, 7])
 
+    def test_in_an_hour_is_an_hour_although_the_device_is_two_hours_behind(self):
+        page = self.page
+        page.js("const now = Date.now; Date.now = () => now() - 7_200_000")
+        page.click("#show-later")
+        page.click("#side-action")
+        fill(page, "timer", text="tea")
+        page.wait_for("#side .body", "tea")
+        [timer] = self.ann.ask("TIMER", content={"kind": "list"})["content"]["timers"]
+        self.assertAlmostEqual(timer["at"] - timer["set_ms"], 3_600_000, delta=300_000)
+
     def test_a_new_default_room_is_offered_to_those_who_are_there(self):
         self.page.wait_for("#here", "ann")
         use_menu(self.page, "default")

@@ -1,6 +1,7 @@
 """Search, the jump to an old message, and links to messages."""
 
 import json
+from datetime import UTC, datetime
 
 from tests.harness.browser import CONTROL, ENTER, PASSWORD, RELEASE, Case
 from tests.harness.servers import Client
@@ -62,6 +63,16 @@ class Search(Case):
         page.wait_for(".message:last-child .body", "news")
         page.go(link.replace("plans", "bob+carol"))
         page.wait_for("#missing", "other people")
+
+    def test_a_day_of_summer_has_its_own_offset_in_winter(self):
+        after_midnight_in_berlin = datetime(2026, 7, 14, 22, 25, tzinfo=UTC)
+        error_ms = int((after_midnight_in_berlin - datetime.now(UTC)).total_seconds() * 1000)
+        page = self.browser(self.cluster(["127.0.0.1"], f"--clock-error-ms={error_ms}").url(), is_new=True)
+        page.devtools("Emulation.setTimezoneOverride", timezoneId="Europe/Berlin")
+        page.log_in("carol")
+        page.js("Date.prototype.getTimezoneOffset = () => -60")
+        page.say("tea")
+        self.search(page, "tea after:2026-07-15", "1 ")
 
     def search(self, page, query, state):
         """Asks again while the server is still indexing."""

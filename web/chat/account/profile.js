@@ -11,6 +11,7 @@ import { ask, chat } from "../model/state.js";
 import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { uploaded } from "../files/uploads.js";
+import { chatNow } from "../session/chat_time.js";
 
 const PHOTO_PIXELS = 192;
 // By their minutes.
@@ -59,10 +60,10 @@ export function showProfile() {
 
 function pauseForm() {
   /** @type {(until?: number) => string} */
-  const inWords = (until = 0) => (until > Date.now() ? `Paused until ${shortTime(until)}.` : "");
+  const inWords = (until = 0) => (until > chatNow() ? `Paused until ${shortTime(until)}.` : "");
   const pause = choice("pause", PAUSES, inWords(home.card.quiet_until) ? "0" : "60");
   const made = form({ name: "pause", verb: "Set" }, [labelled("Pause notifications", pause)], async () => {
-    const until = Number(pause.value) && Date.now() + Number(pause.value) * 60_000;
+    const until = Number(pause.value) && chatNow() + Number(pause.value) * 60_000;
     await ask("PROFILE", { quiet_until: until });
     return inWords(until) || "The pause has ended.";
   });

@@ -13,6 +13,7 @@ import { invitationView, personView } from "./admin_people.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
 import { labelOf, titles } from "../model/directory.js";
+import { chatNow } from "../session/chat_time.js";
 import { element } from "../widgets/dom.js";
 import { isName } from "../text/text.js";
 
@@ -168,7 +169,7 @@ function stateOf({ disabled, login, has_password: hasPassword, tokens = [] }) {
   if (disabled) return "disabled";
   if (login) return login === "sign-on" ? "single sign-on" : "second factor";
   if (hasPassword) return "";
-  return tokens.some((token) => token.invites && !(token.expires_ms < Date.now())) ? "invited" : "no password";
+  return tokens.some((token) => token.invites && !(token.expires_ms < chatNow())) ? "invited" : "no password";
 }
 
 /**

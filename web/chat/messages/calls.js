@@ -1,6 +1,7 @@
 // A call is a message with a link to the team's meeting service. Anybody can set its tag, so no other link counts.
 
 import { home } from "../model/home.js";
+import { chatNow } from "../session/chat_time.js";
 import { randomHex } from "../session/session_state.js";
 import { isolated } from "../text/text.js";
 import { button, openDialog } from "../widgets/dialog.js";
@@ -22,7 +23,7 @@ export function callIn(text) {
 export const joinLink = (href, text) => element("a", { className: "join", href, title: href, target: "_blank", rel: "noopener noreferrer" }, icon("call"), text);
 
 /** @param {number} at when the call began */
-export const isRecent = (at) => Date.now() - at < RECENT_MS;
+export const isRecent = (at) => chatNow() - at < RECENT_MS;
 
 /** @param {string} link @param {number} at */
 export function callView(link, at) {

@@ -2,6 +2,7 @@
 
 import { nameOf } from "../model/people.js";
 import { ask } from "../model/state.js";
+import { chatNow } from "../session/chat_time.js";
 import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
 import { withoutEmptyItem } from "../text/editing.js";
@@ -25,17 +26,17 @@ export const timers = { version: 0 };
 
 /** By the calendar: a day has 23 or 25 hours when summer time begins or ends. @param {number} days from today */
 function morningIn(days) {
-  const now = new Date();
+  const now = new Date(chatNow());
   return new Date(now.getFullYear(), now.getMonth(), now.getDate() + days, MORNING_HOUR).getTime();
 }
 
 /** @type {Record<string, () => number>} */
 const USUAL = {
-  "In 20 minutes": () => Date.now() + 20 * MINUTE_MS,
-  "In an hour": () => Date.now() + 60 * MINUTE_MS,
-  "In 3 hours": () => Date.now() + 180 * MINUTE_MS,
+  "In 20 minutes": () => chatNow() + 20 * MINUTE_MS,
+  "In an hour": () => chatNow() + 60 * MINUTE_MS,
+  "In 3 hours": () => chatNow() + 180 * MINUTE_MS,
   "Tomorrow morning": () => morningIn(1),
-  "Monday morning": () => morningIn((8 - new Date().getDay()) % 7 || 7),
+  "Monday morning": () => morningIn((8 - new Date(chatNow()).getDay()) % 7 || 7),
 };
 
 /** @param {number} ms @returns {string} the value of a field for the local date and time */
@@ -67,7 +68,7 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped 
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
-    if (chosen() < Date.now() - MINUTE_MS) throw new Error("This time has passed.");
+    if (chosen() < chatNow() - MINUTE_MS) throw new Error("This time has passed.");
     const line = withoutEmptyItem(words.value).trimEnd() || (quote ? FORWARDED : "");
     if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), "sent later");
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };

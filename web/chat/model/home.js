@@ -1,5 +1,6 @@
 // What the account has made its own, and the name of its team. The servers say when to ask again.
 
+import { chatNow } from "../session/chat_time.js";
 import { keepForAll, ofAll } from "./memory.js";
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
@@ -73,7 +74,7 @@ function minuteIn(timeZone) {
   try {
     const clock = clocks.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, hourCycle: "h23", timeStyle: "short" });
     clocks.set(timeZone, clock);
-    return minuteOf(clock.format(Date.now()));
+    return minuteOf(clock.format(chatNow()));
   } catch {
     return NaN;
   }
@@ -84,7 +85,7 @@ export const minuteOf = (time) => time.split(":").reduce((sum, part) => sum * 60
 
 /** Whether its owner wants no notification now, as in src/server/chat_state/people.rs. @param {Card} card */
 export function isQuiet({ quiet_until: until = 0, quiet_hours: hours }) {
-  if (Date.now() < until) return true;
+  if (chatNow() < until) return true;
   if (!hours) return false;
   const now = minuteIn(hours.zone);
   return hours.from < hours.to ? now >= hours.from && now < hours.to : now >= hours.from || now < hours.to;

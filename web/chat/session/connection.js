@@ -1,6 +1,7 @@
 // Keeps a session connected: adds the WebSocket, the clock and the waits to session.js.
 
 import { inPlainWords } from "../model/state.js";
+import { hearChatTime } from "./chat_time.js";
 import { after } from "./clock.js";
 import { dial } from "./dial.js";
 import { SILENT } from "./silence.js";
@@ -129,6 +130,7 @@ export class Connection {
       return;
     }
     if (message.type === "ERROR" && message.content?.reason) message.content.reason = inPlainWords(message.content);
+    hearChatTime(message);
     // A server that sends a page away has chosen the moment.
     this.#wasOnline = this.session.isOnline && message.content?.code !== "SERVER_STOPPING";
     this.do(this.session.receive(message, Date.now()));

@@ -3,6 +3,7 @@
 import { callIn, joinLink } from "../messages/calls.js";
 import { home, isQuiet } from "../model/home.js";
 import { nameOf } from "../model/people.js";
+import { chatNow } from "../session/chat_time.js";
 import { isolated } from "../text/text.js";
 import { button } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -47,7 +48,7 @@ document.addEventListener("click", ({ target }) => target instanceof Element && 
  */
 export function ringFor({ sender, text, seq, at }, room) {
   const link = callIn(text);
-  const isFresh = Date.now() - (room.detailsOf(seq)?.written_ms ?? at) < FRESH_MS;
+  const isFresh = chatNow() - (room.detailsOf(seq)?.written_ms ?? at) < FRESH_MS;
   if (!link || !isFresh || !room.isConversation || room.notify === "nothing" || isQuiet(home.card)) return false;
   stopRinging();
   const title = `${isolated(nameOf(sender))} is calling${room.isGroup ? " the group" : ""}`;
