@@ -125,3 +125,18 @@ tests:
       - eval_time: 20m
         expr: count by (alertname, name) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="RoundtableNeedsAction", name="two_voters"}', value: 1 }]
+
+  - name: the clock of the leader n2 is three hours behind
+    interval: 1m
+    input_series:
+      - { series: 'roundtable_ready{job="roundtable", instance="n1"}', values: "1x10" }
+      - { series: 'roundtable_clock_timestamp_seconds{job="roundtable", instance="n1"}', values: "0+60x10" }
+      - { series: 'roundtable_clock_timestamp_seconds{job="roundtable", instance="n2"}', values: "-10800+60x10" }
+      - { series: 'roundtable_clock_jump_seconds{job="roundtable", instance="n1", server="n2"}', values: "-10800x10" }
+      - { series: 'roundtable_clock_jump_seconds{job="roundtable", instance="n2", server="n2"}', values: "-10800x10" }
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, instance, server) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RoundtableClockWrong", instance="n2"}', value: 1 }
+          - { labels: '{alertname="RoundtableClockJumped", server="n2"}', value: 1 }

@@ -153,6 +153,24 @@ groups:
           summary: "{{ $labels.instance }} cannot reach the site {{ $labels.site }}, so messages to its rooms wait."
           remedy: Check that site's servers and the network. `roundtable site list` shows how much waits.
 
+      - alert: RoundtableClockWrong
+        expr: abs(roundtable_clock_timestamp_seconds{job="roundtable"} - timestamp(roundtable_clock_timestamp_seconds{job="roundtable"})) > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from that of Prometheus by {{ $value | humanizeDuration }}."
+          remedy: Set the wrong clock. Retention, timers and logins depend on the servers' clocks.
+
+      - alert: RoundtableClockJumped
+        expr: max by (job, server) (abs(roundtable_clock_jump_seconds{job="roundtable"}))
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The clock of {{ $labels.server }} has jumped by {{ $value | humanizeDuration }}, or the chat was off for that long.
+            After a jump ahead, deleting by age waits for a day. Timers and the removal of expired logins wait for 10 minutes.
+          remedy: If the clock is wrong, set it. If it is right, run `roundtable confirm-time`, or wait.
+
       - alert: RoundtableNeedsAction
         # Each finding that makes `roundtable explain --check` fail, and that a server can make from its own status.
         expr: count by (job, name) (roundtable_finding{job="roundtable", needs_action="true"})

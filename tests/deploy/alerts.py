@@ -242,6 +242,19 @@ def the_mail_server_is_down(fires):
     run("roundtable", "settings", "set", "smtp-server=none", *operator)
 
 
+@fault("ClockWrong", "ClockJumped")
+def all_servers_start_with_next_years_date(fires):
+    def restart_all(*flags):
+        for node in PORTS:
+            kill(node)
+        for node in PORTS:
+            start(node, *flags)
+
+    restart_all(f"--clock-error-ms={365 * 86_400_000}")
+    fires()
+    restart_all()
+
+
 @fault("NeedsAction")
 def the_backups_lose_their_place(fires):
     operator = ["--key-file", "key", "--connect", EVERYONE]
