@@ -23,7 +23,7 @@ override ROOM := $(value ROOM)
 
 # `true` keeps the program that the tests have built.
 BUILD = cargo build --locked
-TEXTBOOK = cargo run --quiet --locked --package textbook --
+TEXTBOOK = cargo run --locked --package textbook --
 ADDRESSES = 127.0.0.1:$(PORT1),127.0.0.1:$(PORT2),127.0.0.1:$(PORT3)
 # Until somebody edits src/, the compiler's cache for later edits would only make the first build and the first test longer.
 DEBUG_FOLDER = $(or $(CARGO_TARGET_DIR),target)/debug
