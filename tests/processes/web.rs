@@ -231,12 +231,13 @@ fn health_and_metrics_tell_whether_it_takes_clients() {
     let answer = get(alone.address, "/health", "");
     assert!(answer.starts_with("HTTP/1.1 503 ") && answer.contains("\nnot ready: "), "{answer}");
 
-    // The alerts and the dashboard use no metric that does not exist. Without a certificate, a bucket, backups, mail or sites, there is none for them.
+    // The alerts and the dashboard use no metric that does not exist. Without a certificate, a bucket, backups, mail, sites or a jump of
+    // the clock, there is none for them.
     let metrics = wait_until("it has looked at its disk", || {
         Some(get(alone.address, "/metrics", "")).filter(|it| it.contains("disk_free"))
     }) + "# TYPE roundtable_certificate_expiry_timestamp_seconds # TYPE roundtable_bucket_usable # TYPE roundtable_site_unreachable \
         # TYPE roundtable_backup_age_seconds # TYPE roundtable_backup_interval_seconds # TYPE roundtable_backup_failing \
-        # TYPE roundtable_mail_failing ";
+        # TYPE roundtable_mail_failing # TYPE roundtable_clock_jump_seconds ";
     let used = include_str!("../../deploy/alerts.yml").to_string()
         + include_str!("../../deploy/grafana.json");
     let words = used.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

@@ -46,11 +46,24 @@ impl Server {
         self.process_id().unwrap_or_else(|| panic!("{} does not run", self.id))
     }
 
-    /// Sends the signal `name`, such as `INT`.
+    /// Sends the signal `name`, such as `INT`. After `STOP` it waits for all threads, which on a busy machine go on for a moment.
     pub(crate) fn signal(&self, name: &str) {
         let pid = self.pid().to_string();
         let sent = Command::new("kill").args(["-s", name, &pid]).status().unwrap();
         assert!(sent.success(), "kill -s {name} {pid}");
+        let has_stopped = || {
+            let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten();
+            let mut states = threads.filter_map(|thread| {
+                std::fs::read_to_string(thread.ok()?.path().join("stat")).ok()
+            });
+            states.all(|state| state.contains(") T ")).then_some(())
+        };
+        if name == "STOP" {
+            assert!(
+                wait_within(Duration::from_secs(60), has_stopped).is_some(),
+                "{pid} does not stop"
+            );
+        }
     }
 
     /// Waits for its end; `None` if it still runs after `limit`.

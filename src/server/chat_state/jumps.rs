@@ -6,7 +6,7 @@
 //!                                 └─ NOOP `clock-jump`
 //! ```
 //!
-//! The [leader](crate::server::replicated_log::upkeep::clocks) marks a jump with a NOOP, so the wait survives restarts and changes of the
+//! The leader marks a jump with a NOOP, so the wait survives restarts and changes of the
 //! leader. Steps of the log time that are no jumps count as running time. A jump ends when its wait is over, when the clock goes back to
 //! the former time, or when an entry confirms the time.
 //!
