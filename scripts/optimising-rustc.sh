@@ -8,9 +8,7 @@
 # This needs bash: dash drops variables such as CARGO_BIN_EXE_roundtable-lab from the environment.
 case " $* " in
 *' --crate-name roundtable '*' --crate-type lib '* | *' --crate-name roundtable_lab '*' --crate-type lib '*)
-    # This code has few loops over numbers, so vectorising and unrolling them would cost more time than it saves.
-    exec "$@" -C opt-level=2 -C lto=off -C debug-assertions=on -C overflow-checks=on \
-        -C no-vectorize-loops -C no-vectorize-slp -C llvm-args=-unroll-threshold=0 -C llvm-args=-inline-threshold=75
+    exec "$@" -C opt-level=2 -C lto=off -C debug-assertions=on -C overflow-checks=on
     ;;
 *) exec "$@" ;;
 esac
