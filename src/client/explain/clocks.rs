@@ -26,12 +26,12 @@ fn difference(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     })
 }
 
-/// A chat that was switched off has jumped ahead, too. That needs no action unless something waits.
+/// A chat that was switched off has jumped ahead, too. That needs no action, because the chat goes on by itself.
 fn unconfirmed(jump: &ClockJump) -> NamedFinding {
     let what = describe(jump);
     let remedy =
         "If the clock is wrong, set it. If it is right, run roundtable confirm-time, or wait.";
-    if jump.time_ms < jump.former_ms || jump.old_messages > 0 || jump.due_timers > 0 {
+    if jump.time_ms < jump.former_ms {
         Condition::ClockJumped.trouble(what, remedy)
     } else {
         Condition::ClockJumped.note(what, remedy)
@@ -49,16 +49,18 @@ pub(crate) fn describe(jump: &ClockJump) -> String {
     } else {
         format!("The clock of {server} has jumped {size} ahead, or the chat was off for that long.")
     }];
+    let count = |label: &str, count: u64| {
+        if count == 0 { String::new() } else { format!(" ({label} {count})") }
+    };
     if jump.deletion_waits_ms > 0 {
-        let wait = about(jump.deletion_waits_ms);
-        sentences.push(format!(
-            "Deleting by age waits for {wait} (old messages: up to {old_messages})."
-        ));
+        let (wait, old) =
+            (about(jump.deletion_waits_ms), count("old messages: up to", *old_messages));
+        sentences.push(format!("Deleting by age waits for {wait}{old}."));
     }
     if jump.timers_wait_ms > 0 {
-        let wait = about(jump.timers_wait_ms);
+        let (wait, due) = (about(jump.timers_wait_ms), count("due:", *due_timers));
         sentences.push(format!(
-            "Scheduled messages and reminders wait for {wait} (due: {due_timers}), as does the removal of expired logins, links and uploads."
+            "Scheduled messages and reminders wait for {wait}{due}, as does the removal of expired logins, links and uploads."
         ));
     }
     sentences.join(" ")

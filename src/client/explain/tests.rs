@@ -438,14 +438,15 @@ fn two_disks_of_three_take_no_messages() {
 }
 
 #[test]
-fn a_jump_of_the_clock_needs_action_if_something_waits() {
+fn a_jump_of_the_clock_needs_action_only_if_it_goes_back() {
     use crate::domain::content::operation::ClockJump;
     let (server, day_ms) = ("n2".to_string(), 86_400_000);
     let quiet =
         ClockJump { server, time_ms: 365 * day_ms, former_ms: 9000, ..ClockJump::default() };
     let waiting = ClockJump { deletion_waits_ms: day_ms - 5000, old_messages: 20, ..quiet.clone() };
     let back = ClockJump { time_ms: 0, former_ms: day_ms / 8, ..quiet.clone() };
-    let found = [quiet, waiting, back].map(|jump| {
+    let idle = ClockJump { old_messages: 0, ..waiting.clone() };
+    let found = [quiet, waiting, back, idle].map(|jump| {
         let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
         said.iter_mut().for_each(|status| status.operation.clock_jump = Some(jump.clone()));
         lines(said).remove(1)
@@ -454,8 +455,9 @@ fn a_jump_of_the_clock_needs_action_if_something_waits() {
     assert_eq!(found[0], format!("· {ahead}"));
     assert_eq!(
         found[1],
-        format!("! {ahead} Deleting by age waits for 24 hours (old messages: up to 20).")
+        format!("· {ahead} Deleting by age waits for 24 hours (old messages: up to 20).")
     );
+    assert_eq!(found[3], format!("· {ahead} Deleting by age waits for 24 hours."));
     assert_eq!(
         found[2],
         "! The clock of n2 has jumped 3 hours back, so new messages get an earlier date."
