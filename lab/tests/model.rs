@@ -100,9 +100,11 @@ mod simulated {
 
     #[test]
     #[ignore = "make model-test"]
-    fn the_saved_stories_of_rights_pass() {
-        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/rights");
-        for story in folder.read_dir().unwrap() {
+    fn the_saved_stories_of_rights_and_clocks_pass() {
+        let tests = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+        for story in
+            ["rights", "clocks"].iter().flat_map(|name| tests.join(name).read_dir().unwrap())
+        {
             expect(&format!("--story {}", story.unwrap().path().display()), 0, "agree");
         }
     }

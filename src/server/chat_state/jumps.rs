@@ -33,6 +33,8 @@ pub(crate) const LONG_WAIT_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The most jumps in a list. A further one is merged with the last.
 const JUMPS_MAX: usize = 100;
+/// The most clocks that a merged jump remembers.
+const MERGED_MAX: usize = 8;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Jump {
@@ -44,6 +46,24 @@ pub(crate) struct Jump {
     pub(crate) former_ms: u64,
     /// The running time since the jump.
     pub(crate) waited_ms: u64,
+    /// The other former times of the jumps that were merged into this one. The clock may return to one of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    merged_ms: Vec<u64>,
+}
+
+impl Jump {
+    /// Makes this jump begin with the `earlier` one.
+    fn merge(&mut self, earlier: Self) {
+        self.merged_ms.push(earlier.former_ms.max(self.former_ms));
+        self.merged_ms.extend(earlier.merged_ms);
+        self.merged_ms.truncate(MERGED_MAX);
+        (self.index, self.former_ms) = (earlier.index, earlier.former_ms.min(self.former_ms));
+    }
+
+    /// Whether a clock that this jump has left would show `now_ms`.
+    fn has_left(&self, now_ms: u64) -> bool {
+        self.merged_ms.iter().chain([&self.former_ms]).any(|ms| !is_jump(*ms, now_ms))
+    }
 }
 
 /// The oldest first.
@@ -65,17 +85,17 @@ impl JumpList {
     fn advance(&mut self, step: TimeStep) -> Option<Index> {
         let TimeStep { before_ms, now, jumped_at, is_confirmation } = step;
         if let Some(server) = jumped_at {
-            let server = server.into();
-            return self.add(
-                Jump { index: now.index, server, former_ms: before_ms, waited_ms: 0 },
-                now.ms,
-            );
+            let (server, merged_ms) = (server.into(), Vec::new());
+            let jump =
+                Jump { index: now.index, server, former_ms: before_ms, waited_ms: 0, merged_ms };
+            return self.add(jump, now.ms);
         }
         let passed_ms =
             Some(now.ms.saturating_sub(before_ms)).filter(|ms| *ms <= JUMP_MS).unwrap_or(0);
         for jump in &mut self.0 {
-            jump.former_ms = jump.former_ms.saturating_add(passed_ms);
-            jump.waited_ms = jump.waited_ms.saturating_add(passed_ms);
+            for ms in jump.merged_ms.iter_mut().chain([&mut jump.former_ms, &mut jump.waited_ms]) {
+                *ms = ms.saturating_add(passed_ms);
+            }
         }
         let ended =
             self.0.iter().take_while(|jump| is_confirmation || jump.waited_ms >= LONG_WAIT_MS);
@@ -89,13 +109,13 @@ impl JumpList {
             && let is_full = self.0.len() >= JUMPS_MAX
             && let Some(last) = self.0.pop_if(|last| is_full || last.former_ms < jump.former_ms)
         {
-            (jump.index, jump.former_ms) = (last.index, last.former_ms.min(jump.former_ms));
+            jump.merge(last);
         }
         if !is_jump(jump.former_ms, now_ms) {
             return Some(jump.index);
         }
         // The times in between are wrong if the clock has come back, but work still waits: the first clock may have been wrong, too.
-        let returned = self.0.iter().find(|earlier| !is_jump(earlier.former_ms, now_ms));
+        let returned = self.0.iter().find(|earlier| earlier.has_left(now_ms));
         let first = returned.map(|earlier| earlier.index);
         self.0.push(jump);
         first
@@ -269,6 +289,16 @@ mod tests {
         assert_eq!(log.held_ms(), [0, 0]);
         log.jump(YEAR_MS.cast_signed());
         assert_eq!(log.held_ms(), [YEAR_MS, YEAR_MS]);
+    }
+
+    #[test]
+    fn the_clock_returns_to_the_time_between_two_merged_jumps() {
+        let mut log = Log::new();
+        log.jump(LONG_WAIT_MS.cast_signed());
+        log.jump(-YEAR_MS.cast_signed());
+        assert_eq!(log.jump((YEAR_MS + HOUR_MS).cast_signed()), None);
+        log.run(HOUR_MS);
+        assert_eq!(log.jump(-HOUR_MS.cast_signed()), Some(1));
     }
 
     #[test]
