@@ -257,4 +257,6 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     }
     // A leader skipped entries by a snapshot, and dropped their repeats for good.
     run_seeds(1028..1029, &sequencer());
+    // A leader kept a late change of a session that had moved, and so never ended that session.
+    run_seeds(900_114..900_115, &Options { keep: Some(vec![0]), ..sequencer() });
 }

@@ -114,6 +114,20 @@ impl ForwardQueue {
         old.map(|outgoing| outgoing.conn).collect()
     }
 
+    /// Removes the clients' timely changes that have waited since `since`, because no leader takes them any more.
+    /// A session may have left this server without an event that drops its messages, and would then never end.
+    pub(crate) fn drop_late_changes(&mut self, since: Instant, no_client: ConnId) {
+        let old = self.queue.values().take_while(|outgoing| outgoing.since <= since);
+        let late =
+            old.filter(|outgoing| outgoing.msg.arrival.is_some() && outgoing.conn != no_client);
+        let keys = late.filter_map(|outgoing| outgoing.msg.duplicate_key());
+        let keys: Vec<(String, String)> =
+            keys.map(|(session, id)| (session.into(), id.into())).collect();
+        for (session, message_id) in keys {
+            self.done(&session, &message_id);
+        }
+    }
+
     /// The waiting messages, in order.
     pub fn messages(&self) -> impl Iterator<Item = &Message> {
         self.queue.values().map(|outgoing| &outgoing.msg)
@@ -298,6 +312,29 @@ mod tests {
         assert_eq!(ids(forwards.due()), pairs(&[("a", 1)]));
         assert!(forwards.done("s", "a").is_none());
         assert!(forwards.done("t", "a").is_some());
+    }
+
+    #[test]
+    fn only_a_clients_change_is_dropped_when_it_is_late() {
+        let mut forwards = ForwardQueue::default();
+        let later = start() + std::time::Duration::from_secs(1);
+        let change = |id, conn, since| {
+            let arrival = Some(crate::domain::content::Arrival { applied: 0, clock_ms: 0 }.into());
+            Outgoing {
+                conn: ConnId(conn),
+                since,
+                msg: Message { arrival, ..outgoing("s", id).msg },
+            }
+        };
+        let waiting = [
+            outgoing("s", "chat"),
+            change("late", 1, start()),
+            change("own", 0, start()),
+            change("new", 1, later),
+        ];
+        waiting.into_iter().for_each(|outgoing| _ = forwards.push("s", outgoing));
+        forwards.drop_late_changes(start(), ConnId(0));
+        assert!(forwards.messages().map(|msg| &msg.message_id).eq(["chat", "own", "new"]));
     }
 
     #[test]

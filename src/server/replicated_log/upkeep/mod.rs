@@ -18,6 +18,7 @@ use self::machines::MachineKeeper;
 use super::appender::Appender;
 use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
+use super::commands::presence::NOBODY;
 use super::{LogEngine, refuse_all, settings};
 use crate::domain::{Index, NodeId, Term};
 use crate::server::ServerState;
@@ -169,6 +170,7 @@ impl LogEngine {
         if let Some(since) = step.now.checked_sub(WAIT_MAX) {
             let reason = "the message has no place yet: no majority can be reached";
             refuse_all(core, self.forwards.waiting_since(since), reason, step);
+            self.forwards.drop_late_changes(since, NOBODY);
         }
     }
 
