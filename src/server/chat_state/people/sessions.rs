@@ -53,7 +53,7 @@
 //! ```
 //!
 //! A time in this list is never later than the session's last use. So exactly the sessions that are too old are found,
-//! at the same entry on every server.
+//! at the same entry on every server. For that, the time of the last use never decreases, even if the log time jumps back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -114,7 +114,7 @@ impl Session {
     /// The message with this id was applied, at the log time `now_ms`.
     pub(crate) fn remember(&mut self, message_id: &str, now_ms: u64) {
         self.seen.push(&self.id, Id::of(&self.id, message_id));
-        self.used_ms = now_ms;
+        self.used_ms = self.used_ms.max(now_ms);
     }
 
     /// Its form in a snapshot.
@@ -208,7 +208,7 @@ impl Sessions {
         if let Some(session) = self.get_mut(id) {
             session.user = user.into();
             session.login = login;
-            session.used_ms = now_ms;
+            session.used_ms = session.used_ms.max(now_ms);
         }
     }
 
@@ -304,18 +304,21 @@ mod tests {
     proptest! {
         #[test]
         fn those_are_forgotten_whose_last_use_is_too_old_and_no_others(
-            uses in proptest::collection::vec((0..6u8, 0..5u64, any::<bool>()), 1..200),
+            uses in proptest::collection::vec((0..6u8, 0..6u64, any::<bool>()), 1..200),
         ) {
             let (mut sessions, mut plain, mut now_ms) = (Sessions::default(), BTreeMap::new(), 0);
             for (name, step, registers) in uses {
-                now_ms += [0, 1, SESSION_KEPT_MS / 3, SESSION_KEPT_MS, SESSION_KEPT_MS + 1][step as usize];
+                let ahead_ms = [0, 1, SESSION_KEPT_MS / 3, SESSION_KEPT_MS, SESSION_KEPT_MS + 1].get(step as usize);
+                // The last step is a clock that jumps back.
+                now_ms = ahead_ms.map_or(u64::saturating_sub(now_ms, 2 * SESSION_KEPT_MS), |ms| now_ms + ms);
                 let id = format!("s{name}");
+                let used_ms = plain.get(&id).map_or(now_ms, |before: &u64| now_ms.max(*before));
                 if registers {
                     sessions.register(&id, "alice", None, now_ms);
-                    plain.insert(id, now_ms);
+                    plain.insert(id, used_ms);
                 } else if let Some(session) = sessions.get_mut(&id) {
                     session.remember("x", now_ms);
-                    plain.insert(id, now_ms);
+                    plain.insert(id, used_ms);
                 }
                 sessions.forget(now_ms);
                 plain.retain(|_, used_ms| *used_ms + SESSION_KEPT_MS >= now_ms);
