@@ -153,6 +153,8 @@ impl Command {
         while let Some((_, below)) = given.subcommand() {
             given = below;
         }
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        super::setup::defaults::note_dir_flag(given);
         let typed =
             |id| given.get_raw(id).into_iter().flatten().map(OsStr::to_string_lossy).collect();
         let mut command = Self::from_arg_matches(matches)?;
@@ -200,7 +202,10 @@ fn with_consent(command: clap::Command) -> clap::Command {
 
 /// All commands and options of the program, for a manual or for completion in a shell.
 pub fn definition() -> clap::Command {
-    layout::arrange(Command::command())
+    let program = Command::command();
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    let program = super::setup::defaults::with_dir_flag(program);
+    layout::arrange(program)
 }
 
 /// How output looks.

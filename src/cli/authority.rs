@@ -29,7 +29,14 @@ pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
     let mut fingerprints = BTreeSet::new();
     for server in status.addresses() {
         let address = visible(server);
-        match fingerprint_at(server, servers.tls.as_ref()) {
+        let mut offered = fingerprint_at(server, servers.tls.as_ref());
+        // A container may not reach its own published address.
+        if offered.is_err()
+            && status.servers.iter().any(|own| own.id == status.node && own.address == *server)
+        {
+            offered = servers.ask(fingerprint_at);
+        }
+        match offered {
             Ok(Some(fingerprint)) => {
                 say!("http://{address}/certificate  {fingerprint}");
                 fingerprints.insert(fingerprint);

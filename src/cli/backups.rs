@@ -11,25 +11,26 @@ use super::backup::say_last;
 use super::connect::{Servers, named_cluster};
 use super::consequences::Consent;
 use super::explain::servers_of_chat;
-use super::output::{say, show};
-use super::render::{columns, counted};
+use super::output::say;
 use super::restore::{RestoreArgs, local_ms, log_in, restore_log};
 use super::settings::Chat;
-use super::source::choice::{chats_in, check_folder, local_time};
+use super::source::choice::check_folder;
 use super::source::{Source, private_folder};
 use super::{Outcome, warn};
 use crate::client::QueryError;
 use crate::client::status_query::ask;
 use crate::config::key_file::given_key;
+use crate::config::options::choice;
 use crate::config::stores::{BucketSettings, Place};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::operation::{Order, Ordered, Progress, Skip, Task};
-use crate::domain::input::quantity::size_text;
-use crate::domain::visible::{visible, visible_lines};
+use crate::domain::visible::visible;
 use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::server::plans::take_over::waiting_settings;
 use crate::storage::objects::generations::Backups;
+
+mod list;
 
 const ASK_EVERY: Duration = Duration::from_millis(250);
 /// For how long a server with an order may not answer. The work itself has no limit.
@@ -40,9 +41,12 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 pub(crate) enum BackupsCommand {
     /// Show the backups in a place, and fail if one is damaged
     List {
-        /// The folder or bucket in --backup-to
+        /// The folder or bucket in --backup-to [default: that of this machine's chat]
         #[arg(value_parser = Place::parse, env = "ROUNDTABLE_BACKUP_TO", hide_env_values = true)]
-        place: Place,
+        place: Option<Place>,
+        /// Output format: text or json
+        #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]
+        format: Format,
         /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
@@ -59,9 +63,9 @@ pub(crate) enum BackupsCommand {
     },
     /// Restore a backup to a temporary folder, and report what came back. Changes nothing, and starts no server
     Try {
-        /// The folder or bucket in --backup-to
+        /// The folder or bucket in --backup-to [default: that of this machine's chat]
         #[arg(env = "ROUNDTABLE_BACKUP_TO", hide_env_values = true)]
-        place: PathBuf,
+        place: Option<PathBuf>,
         /// Leave out what happened after this time, which is local unless it has an offset
         #[arg(long, value_name = "TIME", value_parser = local_ms)]
         until: Option<u64>,
@@ -71,7 +75,7 @@ pub(crate) enum BackupsCommand {
         #[command(flatten)]
         source: SourceOptions,
     },
-    /// Declare that another chat is gone for good: this one gets its bucket, renews its certificates, and later deletes its backups
+    /// Declare that another chat is gone for good: this one gets its clients and its bucket, renews its certificates, and later deletes its backups
     TakeOver {
         /// The id of the chat that is gone, as `roundtable explain` names it. The bucket of a chat of version 0.4 needs none
         chat: Option<ClusterId>,
@@ -83,16 +87,19 @@ pub(crate) enum BackupsCommand {
 }
 
 pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
+    let no_place = || StartError::Usage("name the backup location".into());
     match command {
-        BackupsCommand::List { place, key_file, bucket } => {
+        BackupsCommand::List { place, format, key_file, bucket } => {
+            let place = place.ok_or_else(no_place)?;
             check_folder(&place)?;
             let (store, key) = (bucket.open(&place)?, given_key(key_file.as_deref())?);
-            list(&Backups::new(store, key.as_ref()), key.is_some())
+            list::print(&Backups::new(store, key.as_ref()), key.is_some(), format)
         }
         BackupsCommand::Now { accept_loss, connect } => {
             order_all(&connect, Task::BackUp { accepts_loss: accept_loss })
         }
-        BackupsCommand::Try { place: from, until: until_ms, key_file, source } => {
+        BackupsCommand::Try { place, until: until_ms, key_file, source } => {
+            let from = place.ok_or_else(no_place)?;
             let folder = private_folder(None)
                 .map_err(|it| StartError::Other(format!("cannot make a temporary folder: {it}")))?;
             let to = folder.path().into();
@@ -103,49 +110,6 @@ pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
         }
     }
     .map(|()| Outcome::Done)
-}
-
-fn list(backups: &Backups, has_key: bool) -> Result<(), StartError> {
-    let lacking_key = if has_key { "needs another --key-file" } else { "needs --key-file" };
-    let chats = chats_in(backups)?;
-    let failed = |error| StartError::Other(format!("cannot read {}: {error}", backups.store));
-    let mut rows = vec![
-        ["CHAT", "GENERATION", "LOCAL TIME", "VERSION", "SIZE", "FILES", "STATE"].map(String::from),
-    ];
-    let mut damaged = 0;
-    for (id, listed) in &chats.generations {
-        for (generation, it) in backups.survey(listed).map_err(failed)? {
-            damaged += u64::from(it.damage.is_some());
-            let mut state = vec![match (it.damage, it.lacks.len()) {
-                (Some(damage), _) => damage,
-                (None, 0) if generation.format == 1 => {
-                    "of version 0.4: not encrypted, may lack files".into()
-                }
-                (None, 0) => "complete".into(),
-                (None, count) => format!("lacks {count} of the shared files"),
-            }];
-            state.extend((!backups.has_key_of(&generation)).then(|| lacking_key.into()));
-            state.extend(chats.successor(*id).map(|new| format!("taken over by {new}")));
-            let (name, time) = (generation.to_string(), local_time(&generation));
-            rows.push([
-                id.to_string(),
-                name,
-                time,
-                it.version.unwrap_or_else(|| "-".into()),
-                size_text(it.bytes),
-                it.files.to_string(),
-                state.join("; "),
-            ]);
-        }
-    }
-    show!("{}", visible_lines(&columns(&rows)));
-    if damaged > 0 {
-        return Err(StartError::Other(format!(
-            "{} cannot be restored",
-            counted(damaged, "backup")
-        )));
-    }
-    Ok(())
 }
 
 /// Shared files are read one at a time, and not kept, so the disk needs no room for all of them.

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use super::args::{ConnectArgs, Format};
 use super::connect::{Servers, named_cluster};
 use super::consequences::Consent;
-use super::output::{note, say};
+use super::output::{json_line, note, say, show};
 use super::page_link::page_of;
 use super::render::local;
 use super::settings::Chat;
@@ -20,6 +20,7 @@ use super::{Outcome, warn};
 use crate::client::explain::certificates::{failed_order, span};
 use crate::client::status_query::ask;
 use crate::client::{QueryError, fetch_status};
+use crate::config::options::choice;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{
     CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
@@ -113,6 +114,9 @@ impl DomainArgs {
 pub(crate) struct CertificatesArgs {
     #[command(subcommand)]
     pub(super) what: Option<Action>,
+    /// Output format of the list: text or json
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true, global = true)]
+    format: Format,
     #[command(flatten)]
     pub(super) connect: ConnectArgs,
 }
@@ -157,6 +161,9 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
         }
         _ => {}
     }
+    if request.is_none() && args.format == Format::Json {
+        return Ok(print_json(&status));
+    }
     let failed = tell(&status);
     // Only a name with a certificate, so that a mistyped name locks nobody out.
     let has_certificate = status.operation.acme.iter().any(|acme| !failed.contains(&&*acme.domain));
@@ -171,6 +178,18 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
         (None, _) => {}
     }
     Ok(if failed.is_empty() { Outcome::Done } else { Outcome::Failed })
+}
+
+/// Prints a line for each name. Like the text, it fails if an order has not succeeded.
+fn print_json(status: &ClusterStatus) -> Outcome {
+    let Some(acme) = &status.operation.acme else { return Outcome::Done };
+    acme.names.iter().for_each(|name| show!("{}", json_line(name)));
+    let has_failed = |name: &NameStatus| name.fault.is_some() || name.until_ms <= status.clock_ms;
+    if acme.left_to.is_none() && acme.names.iter().any(has_failed) {
+        Outcome::Failed
+    } else {
+        Outcome::Done
+    }
 }
 
 /// The chat's address under its domain, unless it has one there.

@@ -1,4 +1,4 @@
-//! Finds servers, by `--connect`, by discovery or in this machine's installation, and connects a client.
+//! Finds servers, by `--connect`, in a named installation, by discovery or in this machine's installation, and connects a client.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
@@ -34,11 +34,11 @@ pub(super) const NO_ROOM: &str = "\n";
 /// How long a command waits to learn the servers' version.
 const VERSION_WAIT: Duration = Duration::from_secs(2);
 
-/// Options for which discovery has found nothing, with their completion from the installation. A command looks for its servers several
+/// Options that name no server or no key, with their completion from the installation. A command looks for its servers several
 /// times, and must get the same ones.
 static INSTALLED: Mutex<Option<(ConnectArgs, ConnectArgs)>> = Mutex::new(None);
 
-/// `args` with the addresses and the key of this machine's installation, if [`Servers::locate`] has fallen back on that.
+/// `args` with the addresses and the key of this machine's installation, if [`Servers::locate`] has used that.
 pub(super) fn installed(args: &ConnectArgs) -> Option<ConnectArgs> {
     let (typed, completed) = INSTALLED.lock().clone()?;
     (typed == *args).then_some(completed)
@@ -92,9 +92,15 @@ impl Servers {
         statuses.recv_timeout(VERSION_WAIT).ok()
     }
 
-    /// The servers from `--connect`, or else the first ones found by discovery, or else those of the installation.
+    /// The servers from `--connect`, or else those of the named installation, of discovery, or of another installation.
     /// With a key, they must prove that they have it, too.
     pub(super) fn locate(args: &ConnectArgs) -> Result<Self, StartError> {
+        #[cfg(all(feature = "replicated-log", feature = "tls"))]
+        if installed(args).is_none()
+            && let Some(completed) = super::setup::with_named_installation(args)?
+        {
+            *INSTALLED.lock() = Some((args.clone(), completed));
+        }
         let args = &installed(args).unwrap_or_else(|| args.clone());
         let (mut addresses, tls) = (args.addresses()?, args.tls()?);
         if !addresses.is_empty() {

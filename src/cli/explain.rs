@@ -37,9 +37,9 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let said: Vec<_> = said.collect();
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     if said.is_empty()
-        && let Some(command) = super::setup::start_command(&addresses)
+        && let Some(remedy) = super::setup::remedy_for_stopped(&addresses)
     {
-        findings[0].remedy = Some(format!("Start this machine's server: {command}"));
+        findings[0].remedy = Some(remedy);
     }
     findings.extend(look_as_browser(&said));
     // Changing the address needs a majority.
@@ -68,6 +68,9 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
 
 /// Asks the members that `own` has not met since its start, in case one of them has recovered the chat.
 pub(super) fn find_successor(own: &ClusterStatus, tls: Option<&ClientTls>) -> Option<NamedFinding> {
+    if let stopped @ Some(_) = recovered::stopped(own) {
+        return stopped;
+    }
     let addresses = own.operation.unmet_members.iter().map(ToString::to_string).collect();
     let answers = ask_everyone(addresses, tls);
     answers.iter().find_map(|answer| recovered::superseded(own, answer.status.as_ref().ok()?))
@@ -118,6 +121,16 @@ pub(super) fn servers_of_chat(
             Err(error) => super::warn(&format!("{} is left out: {error}", answer.address)),
         }
     }
+    // Another chat, such as a trial, may run at the address of a member that is down.
+    let named = found.iter().filter(|(_, (_, address))| servers.addresses.contains(address));
+    let named: Vec<_> = named.map(|((chat, _), _)| *chat).collect();
+    found.retain(|(chat, _), (_, address)| {
+        let is_meant = chat.is_none() || named.contains(chat);
+        if !is_meant {
+            super::warn(&format!("{address} is left out: it belongs to another chat"));
+        }
+        is_meant
+    });
     let mut ids = found.keys().filter_map(|it| it.0);
     if ids.next().is_some_and(|first| ids.any(|id| id != first)) {
         let problem = "these servers belong to different chats; see: roundtable explain";

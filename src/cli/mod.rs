@@ -130,6 +130,9 @@ pub(crate) fn run_parsed<C>(
     for warning in environment::warnings(&command, std::env::vars_os()) {
         warn(&warning);
     }
+    let words: Vec<OsString> = words.into_iter().collect();
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    let command = setup::defaults::without_overridden_variables(command, &words);
     let outcome = match parse(words, command, read) {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| failure(&error)),
         Err(error) => explain_usage(&error),
@@ -234,6 +237,8 @@ fn explain_usage(error: &clap::Error) -> Outcome {
 
 /// Runs `command`, if the operator accepts its consequences.
 pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    let command = setup::defaults::completed(command)?;
     match consequences::table::row_of(&command)? {
         Some((plan, consent, servers)) => plan.carry_out(consent, &servers, || perform(command)),
         None => perform(command),

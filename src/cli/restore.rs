@@ -15,6 +15,7 @@ pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
 use crate::config::options::number;
 use crate::domain::content::MembersContent;
+use crate::domain::content::ancestry::Lineage;
 use crate::domain::content::machines::Machines;
 use crate::domain::content::operation::Original;
 use crate::domain::content::settings::Values;
@@ -189,7 +190,9 @@ pub(super) fn restore_log(
     addresses.extend(source.server_addresses());
     let mut of_machine = Machines::latest(&stored.records).flags;
     of_machine.extend(source.machine_settings());
+    let lineage = lineage_with_take_overs(&stored, &log, source)?;
     let mut stored = Stored { node_id: node_id.clone(), ..log.replace_log_of(stored) };
+    stored.records.extend(lineage.map(|lineage| lineage.to_record()));
     // The records of votes say whose log it is. No other server of the old cluster will count them.
     for vote in stored.records.iter_mut().filter(|it| it.kind() == Kind::RequestVote) {
         vote.sender_id = node_id.to_string();
@@ -206,6 +209,24 @@ pub(super) fn restore_log(
         })?;
     }
     Ok(Restored { node_id, verified, cluster, design, of_machine })
+}
+
+/// The lineage in `stored`, if the place of `source` adds take-overs to it.
+fn lineage_with_take_overs(
+    stored: &Stored,
+    log: &OfflineLog,
+    source: &Source,
+) -> Result<Option<Lineage>, StartError> {
+    let replaced = source
+        .replaced_chats()
+        .map_err(|error| StartError::Other(format!("cannot list the backups: {error}")))?;
+    let Some(rank) = log.rank().filter(|_| !replaced.is_empty()) else { return Ok(None) };
+    let mut lineage = stored.records.iter().rev().find_map(Lineage::of_record).unwrap_or_default();
+    lineage.belong_to(rank.cluster, (0, 0));
+    for old in replaced {
+        lineage.take_over(old);
+    }
+    Ok(Some(lineage))
 }
 
 /// The addresses of the members and of the founders. A log from before version 0.7 has only those of the founders.

@@ -40,8 +40,11 @@ use crate::storage::verify;
 
 mod changes;
 mod copies;
+pub(super) mod defaults;
 mod foreground;
+mod founders;
 mod installation;
+mod loan;
 mod local;
 mod machine;
 mod places;
@@ -55,7 +58,9 @@ mod trust;
 mod voters;
 
 use installation::Installation;
-pub(super) use local::{start_command, warn_if_passed_over, with_installation};
+pub(super) use local::{
+    remedy_for_stopped, warn_if_passed_over, with_installation, with_named_installation,
+};
 use machine::MachineArgs;
 pub(super) use recover::recover;
 pub(crate) use recover::{RECOVER_EXAMPLES, RecoverArgs};
@@ -178,8 +183,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         changes::apply_to_chat(&install, &own, typed)?;
     }
     install.summarise(|| {
+        places::warn_of_earlier_chat(&install, &own);
         invite_admin(&own, &args.admin)?;
-        let trusted = trust::establish(&install, &own, plan);
+        let trusted = trust::establish(&install, &own, plan, args.moves);
         trust::report_change(authority, &own);
         invite_servers(&install, &own, &key)?;
         let outcome = conclude(&install, &own);
@@ -443,6 +449,9 @@ fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
             && status.leader.is_none()
         {
             return Err(refused("REMOVED", reason));
+        }
+        if let Some(successor) = &status.operation.successor {
+            return Err(refused("SUPERSEDED", &successor.reason()));
         }
         match &status.not_ready {
             Some(reason) => Err(not_yet(format!("the server takes no clients: {reason}"))),

@@ -63,9 +63,6 @@ fn tip_for_subcommand(command: &Command, typed: &str) -> Option<String> {
 
 fn tip_for_flag(command: &Command, typed: &str) -> Option<String> {
     let flags = || command.get_arguments().filter_map(Arg::get_long);
-    if typed == "--dir" && flags().any(|flag| flag == "connect") {
-        return Some("name the chat's folder in the variable ROUNDTABLE_DIR".into());
-    }
     let meant = one_slip_from(typed.strip_prefix("--")?, flags())?;
     Some(format!("a similar argument exists: '--{meant}'"))
 }

@@ -11,8 +11,8 @@ use tempfile::TempDir;
 use super::args::offline::SourceOptions;
 use super::output::say;
 use crate::config::stores::Place;
-use crate::domain::Key;
 use crate::domain::content::settings::Values;
+use crate::domain::{ClusterId, Key};
 use crate::error::StartError;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
 use crate::storage::backup::NeededFiles;
@@ -55,9 +55,22 @@ impl Source {
         self.beside_log(SERVERS).unwrap_or_default()
     }
 
+    /// The chats from which a generation's chat has taken over, by the records of its place. These may be later than the generation.
+    pub(super) fn replaced_chats(&self) -> io::Result<Vec<ClusterId>> {
+        let Some(fetched) = &self.fetched else { return Ok(Vec::new()) };
+        Ok(fetched.backups.chats()?.replaced_by(fetched.generation.cluster))
+    }
+
     fn beside_log<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
         let file = self.fetched.as_ref()?.folder.path().join(name);
         serde_json::from_slice(&std::fs::read(file).ok()?).ok()
+    }
+
+    /// Whether `from`, which is parsed as `place`, is a backup location rather than a data folder or a backup by hand.
+    pub(super) fn has_generations(from: &Path, place: &Place) -> bool {
+        let has = |name| from.join(name).exists();
+        !matches!(place, Place::Folder(_))
+            || !has("node.json") && (has("backups") || has("backups.lock"))
     }
 
     /// A generation is chosen for the time `until_ms`, and is fetched to the disk of the path `near`.
@@ -70,11 +83,8 @@ impl Source {
         let (choice, bucket) = (&options.choice, options.bucket.files()?);
         let source = Self { from: from.into(), key: key.cloned(), fetched: None, bucket };
         let place = Place::parse(&from.to_string_lossy()).map_err(StartError::Usage)?;
-        let has = |name| from.join(name).exists();
         choice::check_folder(&place)?;
-        if matches!(place, Place::Folder(_))
-            && (has("node.json") || !has("backups") && !has("backups.lock"))
-        {
+        if !Self::has_generations(from, &place) {
             if choice.chat.is_some() || choice.generation.is_some() {
                 let problem = "--chat and --generation need the place in --backup-to";
                 return Err(StartError::Usage(format!(
@@ -85,7 +95,7 @@ impl Source {
             return Ok(source);
         }
         let backups = Backups::new(options.bucket.open(&place)?, key);
-        let generation = choice::choose(&backups, choice, until_ms)?;
+        let generation = choice::choose(&backups, choice, key, (until_ms, near))?;
         let failed = |error: io::Error| {
             let is_damage = error.kind() == ErrorKind::InvalidData;
             let remedy = if is_damage { "; choose another --generation" } else { "" };

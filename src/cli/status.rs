@@ -27,7 +27,7 @@ const PAGES_MAX: usize = 1000;
 pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
     let mut servers = Servers::locate(&args.connect)?;
     if let Some(wanted) = args.check {
-        if super::connect::installed(&args.connect).is_some() {
+        if args.connect.connect.is_empty() && super::connect::installed(&args.connect).is_some() {
             // A probe on a server's machine asks about that server.
             servers.addresses.truncate(1);
         }

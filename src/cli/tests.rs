@@ -151,3 +151,29 @@ fn a_slip_names_the_command_that_was_meant() {
         assert_eq!(slips::meant_by(&words), meant.map(|meant| format!("roundtable {meant}")));
     }
 }
+
+/// The commands that print no list: they change something, check something, or run until they are stopped.
+const WITHOUT_LIST: &str = "init, join, run, recover, server, top, invite, factor, import, confirm-time, backup, restore, verify, export, \
+    version, completions, manpages, key create, key seal, backups now, backups try, backups take-over, room move, \
+    site link, site address, site remove, site keep, site resume";
+
+#[test]
+fn every_command_that_lists_something_has_a_format_for_programs() {
+    fn walk(command: &clap::Command, path: &str, lacking: &mut Vec<String>) {
+        let flag = command.get_arguments().find(|flag| flag.get_long() == Some("format"));
+        let has_json = flag.is_some_and(|flag| {
+            flag.get_possible_values().iter().any(|value| value.get_name() == "json")
+        });
+        if !has_json && !command.is_subcommand_required_set() {
+            lacking.push(path.trim().into());
+        }
+        for below in command.get_subcommands().filter(|below| below.get_name() != "help") {
+            walk(below, &format!("{path} {}", below.get_name()), lacking);
+        }
+    }
+    let (mut program, mut lacking) = (args::definition(), Vec::new());
+    program.build();
+    walk(&program, "", &mut lacking);
+    lacking.retain(|path| !WITHOUT_LIST.split(", ").any(|listed| listed == path));
+    assert_eq!(lacking, [""; 0], "give each --format json, or add it to WITHOUT_LIST");
+}

@@ -37,6 +37,8 @@ mod verdict;
 
 use condition::Condition;
 pub(crate) use condition::NamedFinding;
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+pub(crate) use verdict::RECOVER_FROM_BACKUPS;
 
 /// The answer of one server, or why there is none.
 #[derive(Clone, Debug)]
@@ -81,8 +83,9 @@ pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<NamedFinding> {
 /// The one list of findings. `said` has the statuses of the servers that have answered.
 fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let Some(first) = said.first() else { return vec![verdict::nobody_answers(answers)] };
-    if let Some(mixed) = verdict::of_different_clusters(said) {
-        return vec![mixed];
+    // Other remedies would keep the wrong chat alive.
+    if let Some(only) = recovered::verdict(said).or_else(|| verdict::of_different_clusters(said)) {
+        return vec![only];
     }
     let one_order = first.order.is_some();
     let verdict = if one_order { verdict::of_one_order(said) } else { verdict::of_ring(said) };

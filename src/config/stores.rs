@@ -138,6 +138,18 @@ impl StoreSettings {
     }
 }
 
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+impl BucketSettings {
+    pub(crate) fn has_endpoint(&self) -> bool {
+        self.s3_endpoint.is_some()
+    }
+
+    /// Takes the store of `other`, and keeps `--files-at`.
+    pub(crate) fn reach_store_like(&mut self, other: Self) {
+        *self = Self { files_at: self.files_at.take(), ..other };
+    }
+}
+
 impl BucketSettings {
     /// The store of `--files-at`.
     pub(crate) fn files(&self) -> Result<Option<Arc<dyn Objects>>, StartError> {

@@ -17,6 +17,8 @@ use super::vector_clock::VectorClock;
 
 mod account;
 mod account_rooms;
+#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
+pub(crate) mod ancestry;
 #[cfg(feature = "import")]
 pub(crate) mod archive;
 pub(crate) mod audit;

@@ -44,6 +44,8 @@ pub(crate) enum Cause {
     NoBackupPlace,
     /// The server was removed from the cluster.
     Removed,
+    /// Another chat has taken over from the server's chat.
+    Superseded,
     /// The server cannot reach a majority of the voters.
     NoMajority,
     /// A leader's log contradicts an entry that the server has committed.
@@ -81,7 +83,7 @@ impl Cause {
 pub(crate) struct RefusedRequest {
     pub(crate) error: RequestError,
     pub(crate) cause: Cause,
-    /// For [`Cause::AccountElsewhere`]: the address of the account's site.
+    /// For [`Cause::AccountElsewhere`]: the address of the account's site. For [`Cause::Superseded`]: that of the successor.
     pub(crate) site_url: Option<Box<str>>,
     /// The reason without its advice for operators, if it has any.
     pub(crate) plain_reason: Option<Box<str>>,

@@ -337,6 +337,9 @@ impl WebGateway {
                 None => Response::text(200, "ready".into()),
                 Some(reason) => Response::text(503, format!("not ready: {reason}")),
             },
+            "/" if let Some(page) = page_of_successor(head, status) => {
+                Response::text(307, page.clone()).with_header("Location", &page)
+            }
             "/metrics" => Response::metrics(metrics::text(status)),
             "/cluster/servers" => Response::servers(status),
             path if let Some(full_name) = path.strip_prefix("/user-name/") => {
@@ -395,6 +398,16 @@ impl WebGateway {
         *self.status.lock() = Some((Instant::now(), Arc::clone(&status)));
         status
     }
+}
+
+/// Where a browser finds the chat, if another chat has taken over from this server's. The chat's address may still lead here.
+fn page_of_successor(head: &Head, status: &ClusterStatus) -> Option<String> {
+    let (successor, asked) = (status.operation.successor.as_ref()?, head.request.host.as_deref()?);
+    let leads_elsewhere = |url: &String| {
+        let host = url.split('/').nth(2).unwrap_or_default();
+        !url.contains(char::is_control) && !host.eq_ignore_ascii_case(asked)
+    };
+    successor.chat_url.iter().cloned().chain(successor.server_url()).find(leads_elsewhere)
 }
 
 /// Limits the bytes that wait in the kernel, which by default grow to megabytes for a client that does not read. A small `SO_SNDBUF` would

@@ -100,13 +100,13 @@ pub fn back_up<R: Reader>(
     copy_folder::<R>(from, to, key, true).map(|(verified, _)| verified)
 }
 
-/// [`back_up`], with or without the shared files. Also returns which of them the copy needs.
+/// [`back_up`], with or without the shared files. Also returns the reader of the copy.
 pub(crate) fn copy_folder<R: Reader>(
     from: &Path,
     to: &Path,
     key: Option<&Key>,
     with_files: bool,
-) -> Result<(Verified, NeededFiles), StartError> {
+) -> Result<(Verified, R), StartError> {
     let (_locks, identity, seal) = copy_identity(from, to, key)?;
     check_log::<(), ()>(from, key, |read, _| read.map(drop))?;
     let log = from.join("log");
@@ -150,10 +150,10 @@ pub(crate) fn copy_folder<R: Reader>(
         blocks.copy_to(to)?;
         // The first block raises the data format.
         Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
-        Ok((verified, blocks, reader.files()))
+        Ok((verified, blocks, reader))
     };
     let discard = |_: &StartError| _ = fs::remove_dir_all(&new);
-    let (verified, blocks, needed) = repeat_if_changed(&log, copy).inspect_err(discard)?;
+    let (verified, blocks, reader) = repeat_if_changed(&log, copy).inspect_err(discard)?;
     #[cfg(feature = "replicated-log")]
     let [source, files] = [from, to].map(Uploads::in_folder);
     #[cfg(feature = "replicated-log")]
@@ -169,12 +169,13 @@ pub(crate) fn copy_folder<R: Reader>(
     #[cfg(feature = "replicated-log")]
     if with_files {
         let remedy = "all else was copied; back up again when the server has fetched it, or delete its message";
+        let needed = reader.files();
         files.prune(&source, &needed)?;
         let is_cache = source.is_cache();
         files.set_cache(is_cache).map_err(|error| unusable(to, "write", error))?;
         source.require(&needed, |id| Ok(is_cache || sound.contains(&id)), remedy)?;
     }
-    Ok((verified, needed))
+    Ok((verified, reader))
 }
 
 /// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Also reads
@@ -210,6 +211,21 @@ pub(crate) fn with_stored<T>(
     work: impl Fn(Stored) -> Result<T, StartError>,
 ) -> Result<T, StartError> {
     check_log(folder, key, |read, _| work(read?.1))
+}
+
+/// Like [`verify`], but reads no block of old messages.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn read_without_blocks<R: Reader>(
+    folder: &Path,
+    key: Option<&Key>,
+) -> Result<R, StartError> {
+    check_log(folder, key, |read, _| Ok(read?.1))
+}
+
+/// Whether a server with a key has written the data folder `folder`.
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+pub(crate) fn needs_key(folder: &Path) -> bool {
+    Identity::read(folder).is_ok_and(|identity| identity.is_some_and(|found| found.is_sealed()))
 }
 
 /// Checks the log of the data folder `folder`, and lets `finish` go on with the result and with the blocks that its snapshots name.

@@ -1,12 +1,15 @@
 """`run`, how commands find the chat, the allocator's tunables, and what the program says about itself."""
 
+import json
 import os
 import re
+import shutil
 import socket
 import subprocess
 from pathlib import Path
 from unittest import mock
 
+from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, ROOT, listens, until
 
@@ -40,7 +43,8 @@ class CommandLine(MachineCase):
         self.assertNotIn(" INFO ", log[log.index("The first admin"):log.rindex("roundtable join")])
         self.assertRegex(first.operate("settings").stdout, r"rooms-max +77")
         first.operate("settings", "set", "backup-keep=9")
-        self.assertIn("stop its container", run("recover", "--dir", first.folder, code=1).stderr)
+        self.assertIn("stop its container", first.set_up("init", code=1).stderr)
+        self.assertIn("nothing to recover", run("recover", "--dir", first.folder, code=1).stderr)
         self.stop(founder)
         first.draw_address()
         founder, _ = self.supervise(first, "setup is complete", backup_keep="3", backup_every="2d")
@@ -88,6 +92,42 @@ class CommandLine(MachineCase):
         self.assertIn("deletes after 6d", recovered.stdout)
         self.supervise(old, "join token is NOT used", join_token=tokens_in(recovered)[0], **backups)
 
+    def test_founders_need_no_token_and_recover_beside_run(self):
+        machines, key = self.machines(3), self.folder() / "key"
+        run("key", "create", key)
+        settings = {"founders": ",".join(machine.address for machine in machines), "key_file": str(key)}
+        supervisors = [self.supervise(machine, "Waiting for the other founders", **settings)[0] for machine in machines]
+        *lost, survivor = machines
+
+        def is_complete():
+            return all((machine.folder / "run-flags.json").exists() for machine in machines)
+
+        until("all are set up", is_complete, 3 * DEADLINE)
+        bot = Bot(survivor, "bot")
+        bot.post(survivor, "lobby", "kept")
+        for machine, supervisor in zip(lost, supervisors, strict=False):
+            self.stop(supervisor)
+            shutil.rmtree(machine.folder)
+        for machine in lost:
+            self.supervise(machine, "Waiting for the other founders", **settings)
+        until("explain knows of the disks", lambda: "only n3 still has the log" in survivor.operate("explain").stdout)
+        self.assertIn("joins by itself", run("recover", "--dir", survivor.folder, "--yes").stdout)
+        until("all have joined", lambda: is_complete() and survivor.operate("explain", "--check", code=None).returncode == 0, 3 * DEADLINE)
+        self.assertEqual(bot.texts(lost[0], "lobby"), ["kept"])
+        self.assertIsNone(supervisors[2].poll())
+
+    def test_a_move_takes_the_address_to_listen_on_along(self):
+        machine, moved = self.machines(2)
+        run("init", "--dir", machine.folder, "--advertise", f"localhost:{machine.port}", "--listen", machine.address)
+        machine.close()
+        machine.edit(listen=f"192.0.2.1:{machine.port}")
+        machine.ip, machine.port, machine.address = moved.ip, moved.port, moved.address
+        run("init", "--dir", machine.folder, "--move", "--advertise", moved.address)
+        self.assertTrue(machine.is_ready())
+
+    def test_roles_are_completed(self):
+        self.assertIn("restricted guest member moderator admin", run("completions", "bash").stdout)
+
     def test_init_advises_on_its_address(self):
         machine, other = self.machines(2)
         init = ["init", "--dir", machine.folder]
@@ -111,15 +151,42 @@ class CommandLine(MachineCase):
         machine.close()
         explained = machine.operate(f"ROUNDTABLE_DIR={machine.folder}", PROGRAM, "explain", program="env", code=1)
         self.assertIn(f"roundtable init --dir {machine.folder}", explained.stdout)
+        shutil.rmtree(machine.data)
+        self.assertIn("roundtable recover", run("explain", "--dir", machine.folder, code=1).stdout)
+        machine.boot()
+        until("the empty server has the remedy", lambda: "roundtable recover" in machine.operate("explain", code=None).stdout)
+        machine.wipe()
+        self.assertRegex(machine.set_up("init", "--backup-to", place).stderr, "NEW and empty, but .* backups? of an earlier chat")
 
-    def test_a_command_warns_if_discovery_passes_over_the_installation(self):
+    def test_a_named_installation_wins_over_discovery_and_another_one_is_warned_of(self):
         (machine,) = self.machines(1)
         machine.set_up("init")
         script = """ip link set lo up; "$0" server --id other --data "$1/data" --log off & trap "kill $!; wait" EXIT
             until "$0" status --check ready; do kill -0 $! || exit; done >/dev/null 2>&1
-            ROUNDTABLE_DIR="$2" "$0" status && cd "$2" && "$0" status"""
+            ! ROUNDTABLE_DIR="$2" "$0" status && ! "$0" status --dir "$2" && ! "$0" status --dir "$1" && cd "$2" && "$0" status"""
         done = run("--map-root-user", "--net", "sh", "-c", script, Path(PROGRAM).resolve(), self.folder(), machine.folder, program="unshare")
-        self.assertEqual(done.stderr.count(f"for that chat, add --connect {machine.address}"), 2, done.stderr)
+        # The machine's server is outside this network namespace.
+        self.assertEqual(done.stderr.count(f"no server answers ({machine.address}"), 2, done.stderr)
+        self.assertIn("which has no chat", done.stderr)
+        self.assertEqual(done.stderr.count(f"for that chat, add --connect {machine.address}"), 1, done.stderr)
+
+    def test_commands_take_the_key_the_backups_and_the_members_from_the_installation(self):
+        (first, second, _), place = self.found(self.machines(3)), self.folder()
+        named = ["--dir", first.folder]
+        self.assertIn("no backups", run("explain", "--check", *named).stdout)
+        self.assertIn("has none", run("backups", "list", *named, code=2).stderr)
+        run("ROUNDTABLE_CONNECT=127.0.0.1:1", "ROUNDTABLE_KEY_FILE=absent", PROGRAM, "settings", "set", "backup-to", place, *named, program="env")
+        generation = second.back_up()
+        self.assertNotIn("no backups", run("explain", *named).stdout)
+        listed = [json.loads(line) for line in run("backups", "list", "--format", "json", *named).stdout.splitlines()]
+        self.assertIn((generation, "complete", 0), [(row["generation"], row["state"], row["recoveries"]) for row in listed])
+        first.close()
+        first.edit(peers=None)
+        run("backups", "try", *named)
+        run("verify", place, *named)
+        run("export", first.data, "admin")
+        run("backup", first.data, self.folder() / "copy")
+        self.assertIn("admin", until("the others answer", lambda: run("user", "list", *named, code=None).stdout))
 
     def test_commands_use_the_installation(self):
         (machine,) = self.machines(1)
@@ -172,7 +239,6 @@ class CommandLine(MachineCase):
         self.assertRegex(run("completions", code=2).stderr, r"bash, .*zsh")
         for typed, tip in [
             ("help usr", "'user'"), ("help user ad", "'add'"), ("user delete bob", "'remove'"), ("init --dri x", "'--dir'"),
-            ("status --dir chat", "ROUNDTABLE_DIR"), ("user list --dir=chat", "ROUNDTABLE_DIR"),
             ("start", "init --dir"), ("stop", "server.pid"), ("restart", "systemctl restart"),
         ]:
             said = run(*typed.split(), code=2).stderr

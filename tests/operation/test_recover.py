@@ -1,8 +1,10 @@
 """`roundtable recover` brings a chat back that has lost two of its three machines."""
 
+import http.client
 import json
 import shutil
 import subprocess
+import tempfile
 
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
@@ -11,6 +13,18 @@ from tests.harness.servers import ENV, PROGRAM, until
 
 def recover(machine, *flags, code=0):
     return run("recover", "--dir", machine.folder, *flags, code=code)
+
+
+def status_of(machine):
+    return json.loads(machine.operate("status", "--format", "json", code=None).stdout or '{"operation": {}}')
+
+
+def id_of(machine):
+    return status_of(machine)["cluster_id"]
+
+
+def successor_of(machine):
+    return status_of(machine)["operation"].get("successor", {}).get("cluster")
 
 
 def kill_recovery_at(machine, words):
@@ -56,11 +70,10 @@ class Recover(MachineCase):
         run("verify", min(first.folder.glob("data.before-recovery-*")), "--key-file", first.key)
 
         self.assertIn("move its data folder away", recover(second, "--yes", code=1).stderr)
-        self.assertIn("from before a recovery", third.set_up("init").stderr)
-        self.assertIn("The recovered chat runs on n1", second.operate("explain", "--check", code=1).stdout)
+        self.assertIn("from before a recovery", third.set_up("init", code=1).stderr)
+        self.assertIn(f"runs at {first.address}, and has taken over", second.operate("explain", "--check", code=1).stdout)
         until("the recovered chat notices", lambda: "from before the recovery runs" in first.operate("explain").stdout)
-        recovered_id = json.loads(first.operate("status", "--format", "json").stdout)["cluster_id"]
-        self.assertIn("still runs", third.operate("backups", "take-over", recovered_id, "--yes", code=1).stderr)
+        self.assertIn("still runs", third.operate("backups", "take-over", id_of(first), "--yes", code=1).stderr)
         third.close()
         second.close()
         self.assertIn("before a restore", second.set_up("join", tokens_in(done)[0], code=1).stderr)
@@ -71,6 +84,90 @@ class Recover(MachineCase):
         first.back_up()
         until("all is well", lambda: first.operate("explain", "--check", code=None).returncode == 0)
         self.assertEqual(len(bot.texts(first, "lobby")), 3)
+
+    def test_old_machines_stop_send_their_clients_on_and_serve_again_after_an_undo(self):
+        *old, survivor = self.found(self.machines(3))
+        bot = Bot(survivor, "bot")
+        bot.post(survivor, "lobby", "shared")
+        for machine in old:
+            machine.close()
+        recover(survivor, "--yes")
+        new_id = id_of(survivor)
+        for machine in old:
+            machine.boot()
+        until("both have stopped", lambda: all(successor_of(machine) == new_id for machine in old))
+        self.assertEqual(bot.ask(old[0], "POST", "rooms/lobby/messages", b"lost")[0], 503)
+        page = self.closing(http.client.HTTPConnection(old[0].address))
+        page.request("GET", "/")
+        self.assertEqual(page.getresponse().getheader("Location"), f"https://{survivor.address}/")
+        survivor.operate("settings", "set", "guests", "yes")
+        with tempfile.TemporaryFile() as line:
+            line.write(b"sent on\n")
+            line.seek(0)
+            run("client", "--name", "guest", "--connect", old[0].address, "--key-file", survivor.key, stdin=line)
+        self.assertEqual(bot.texts(survivor, "lobby"), ["shared", "sent on"])
+        for machine in (old[0], survivor):
+            self.assertRegex(machine.operate("explain", "--check", code=1).stdout, "Keep (this|the recovered) chat.* roundtable export")
+
+        survivor.close()
+        for machine in old:
+            machine.close()
+            machine.boot()
+        until("both remember", lambda: all(successor_of(machine) == new_id for machine in old))
+        self.assertFalse(old[0].is_ready())
+        self.assertIn("finds no copy of that chat", recover(old[0], "--yes", code=1).stderr)
+        self.assertIn("--yes", old[0].operate("backups", "take-over", new_id, code=1).stderr)
+        old[0].operate("backups", "take-over", new_id, "--yes")
+        until("both serve", lambda: all(machine.is_ready() for machine in old))
+        self.assertEqual(bot.texts(old[1], "lobby"), ["shared"])
+        survivor.boot()
+        until("the former successor has stopped", lambda: successor_of(survivor) == id_of(old[0]))
+
+    def test_a_second_recovery_takes_the_successor_and_stops_at_diverged_copies(self):
+        (old, survivor), place = self.machines(2), self.folder()
+        self.found([old, survivor], "--backup-to", place)
+        bot = Bot(old, "bot")
+        bot.post(survivor, "lobby", "shared")
+        old_id, lagging = id_of(old), self.folder() / "lagging"
+        run("backup", survivor.data, lagging)
+        bot.post(old, "lobby", "only in the old chat")
+        old.close()
+        survivor.close()
+        shutil.rmtree(survivor.data)
+        for generation in place.glob("backups/*/done/*"):
+            generation.unlink()
+        recover(survivor, "--yes", "--from", lagging)
+        bot.post(survivor, "lobby", "recovered")
+        survivor.back_up()
+        survivor.close()
+        shutil.rmtree(survivor.data)
+        recover(survivor, "--yes")
+        self.assertEqual(bot.texts(survivor, "lobby"), ["shared", "recovered"])
+        survivor.back_up()
+        new_id = id_of(survivor)
+        survivor.wipe()
+
+        refused = recover(old, "--yes", code=1)
+        self.assertRegex(refused.stdout, rf"{old_id} +0 .*\n.*{new_id} +2 ")
+        self.assertIn("have diverged", refused.stderr)
+        recover(old, "--yes", "--chat", new_id)
+        self.assertEqual(bot.texts(old, "lobby"), ["shared", "recovered"])
+
+    def test_a_kept_folder_does_not_hide_the_backups_of_its_successor(self):
+        (old, survivor), place = self.machines(2), self.folder()
+        self.found([old, survivor], "--backup-to", place)
+        bot = Bot(survivor, "bot")
+        old.close()
+        recover(survivor, "--yes")
+        bot.post(survivor, "lobby", "in the backup")
+        survivor.back_up()
+        survivor.close()
+        shutil.rmtree(survivor.data)
+        unmounted = place.rename(self.folder() / "unmounted")
+        self.assertIn("finds no copy of that chat", recover(survivor, "--yes", code=1).stderr)
+        unmounted.rename(place)
+        recover(survivor, "--yes")
+        self.assertEqual(bot.texts(survivor, "lobby"), ["in the backup"])
 
     def test_a_backup_that_is_newer_than_the_survivor_is_used(self):
         place = self.folder()
@@ -99,9 +196,17 @@ class Recover(MachineCase):
             server = self.enterContext(subprocess.Popen([PROGRAM, "server", "--config", machine.folder / "settings.json"], env=ENV, stderr=subprocess.DEVNULL))
             self.addCleanup(server.kill)
         until("explain knows of the disks", lambda: "only n1 still has the log" in first.operate("explain").stdout)
-        refused = recover(first, "--yes", code=1)
-        self.assertIn("will be used", refused.stdout)
-        self.assertIn("stop its server, and repeat", refused.stderr)
+        self.assertIn("will be used", recover(first, "--yes").stdout)
+        until("the empty servers have stopped", lambda: all(successor_of(machine) == id_of(first) for machine in others))
+
+    def test_a_second_survivor_must_be_stopped_first(self):
+        first, second, *lost = self.machines(4)
+        self.found([first, second, lost[0]])
+        lost[1].set_up("join", *tokens_in(first.operate("invite", "--server")))
+        for machine in lost:
+            machine.close()
+        refusals = [recover(machine, "--yes", code=1).stderr for machine in (first, second)]
+        self.assertIn("stop its server, and repeat", "".join(refusals))
 
     def test_a_machine_that_is_not_set_up_is_sent_to_init(self):
         (machine,) = self.machines(1)

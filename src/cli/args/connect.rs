@@ -17,7 +17,7 @@ use crate::network::tls::{ClientTls, Trust};
 /// The cluster, and how to connect to its servers.
 #[derive(Args, Clone, Debug, PartialEq)]
 pub struct ConnectArgs {
-    /// Servers to try in turn [default: discover one by UDP, or else use this machine's installation]
+    /// Servers to try in turn [default: the chat in --dir, or else one that UDP discovers, or else this machine's installation]
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', global = true)]
     pub connect: Vec<String>,
     /// Name of the cluster to discover or to change

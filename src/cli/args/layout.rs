@@ -17,11 +17,12 @@ const TASKS: [(&str, &str); 8] = [
 ];
 
 /// A command, a flag that all its subcommands accept, and the subcommands that use it.
-const NARROW_FLAGS: [(&str, &str, &[&str]); 5] = [
+const NARROW_FLAGS: [(&str, &str, &[&str]); 6] = [
     ("user", "new-password-file", &["add", "passwd"]),
     ("user", "mail", &["add", "passwd"]),
     ("user", "page-url", &["add", "passwd"]),
     ("user", "format", &["list"]),
+    ("certificates", "format", &["list"]),
     ("member", "wait-ms", &["add", "remove"]),
 ];
 

@@ -58,6 +58,14 @@ fn role(text: &str) -> Result<Role, String> {
     Role::from_str(text).map_err(|choices| format!("{choices}, or {RESTRICTED}"))
 }
 
+/// The command `user` with the names of the roles, for completion in a shell.
+pub(in crate::cli) fn with_role_names(user: clap::Command) -> clap::Command {
+    let names = [RESTRICTED, "guest", "member", "moderator", "admin"];
+    user.mut_subcommands(|action| {
+        action.mut_args(|arg| if arg.get_id() == "role" { arg.value_parser(names) } else { arg })
+    })
+}
+
 /// Whether the [`AccountCommand`] in `given` has the role [`RESTRICTED`].
 pub(crate) fn is_restricted(given: &ArgMatches) -> bool {
     let mut roles = given.try_get_raw("role").ok().flatten().into_iter().flatten();

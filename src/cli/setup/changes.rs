@@ -9,6 +9,7 @@ use crate::cli::output::say;
 use crate::cli::settings::{Chat, Wanted, say_what_waits};
 use crate::cli::warn;
 use crate::client::explain::address;
+use crate::client::explain::settings::{HOW_TO_BACK_UP, NO_BACKUPS};
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
@@ -128,7 +129,7 @@ pub(super) fn uses(own: &Servers, names: &[&str]) -> bool {
 /// Says what the operator has yet to set.
 pub(super) fn remind(own: &Servers) {
     if !uses(own, &["backup-to"]) {
-        say!("No backup runs until it has a place: roundtable settings set backup-to PLACE");
+        say!("{NO_BACKUPS} {HOW_TO_BACK_UP}");
     }
     if let Ok(status) = own.ask(|address, tls| fetch_status(address, "", tls)) {
         status.operation.settings.as_ref().inspect(|report| say_what_waits(report));

@@ -1,71 +1,47 @@
-//! The copies of a chat that a machine can [recover](mod@super::recover) from, and how recent each is.
+//! The copies of a chat that a machine can [recover](mod@super::recover) from, and which of them is the latest.
 
-use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 
-use super::Installation;
+use super::{Installation, places};
 use crate::cli::args::offline::{Choice, SourceOptions};
 use crate::cli::output::say;
 use crate::cli::render::{columns, local};
 use crate::cli::source::Source;
+use crate::cli::source::choice::{chats_in, rank_of_chat};
 use crate::cli::warn;
-use crate::config::outside::backup_settings;
+use crate::config::stores::{BucketSettings, Place};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::ancestry::copies::{CopyRank, latest};
+use crate::domain::content::ancestry::{Ancestor, Lineage};
 use crate::domain::content::settings::Values;
-use crate::domain::{ClusterId, Index, Key};
+use crate::domain::{ClusterId, Key};
 use crate::error::StartError;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
-use crate::storage::{Stored, verify};
+use crate::storage::objects::generations::Backups;
+use crate::storage::{Stored, original, verify};
 
 /// A former data folder is named after the present one, with this and the time.
 const KEPT: &str = "before-recovery-";
+/// A restored folder has this suffix until it is the data folder.
+pub(super) const UNFINISHED: &str = "unfinished";
 
 /// A data folder or a backup whose log is intact.
 pub(super) struct ChatCopy {
     pub(super) path: PathBuf,
     pub(super) options: SourceOptions,
-    pub(super) cluster: ClusterId,
-    /// The term and the index of its last entry.
-    pub(super) end: (u64, Index),
-    /// The time of that entry, in milliseconds since 1970.
+    pub(super) rank: CopyRank,
+    /// Whether its chat is known to have a successor.
+    is_outdated: bool,
+    /// The time of its last entry, in milliseconds since 1970.
     last_ms: u64,
     /// What the operator calls it.
     name: String,
+    settings: Values,
 }
 
 impl ChatCopy {
-    /// Also returns the settings that the chat has in this copy.
-    fn read(
-        install: &Installation,
-        key: &Key,
-        path: &Path,
-        options: SourceOptions,
-    ) -> Result<(Self, Values), StartError> {
-        let source = Source::open(path, &options, Some(key), (None, Some(&install.data())))?;
-        let failed = |problem| StartError::Data { path: path.into(), problem, source: None };
-        let (verified, stored) = verify::<Stored>(source.folder(), Some(key))?;
-        let cluster = verified.cluster_id.ok_or_else(|| failed("has no chat".into()))?;
-        let log = OfflineLog::read(&stored, &Wanted::default()).map_err(failed)?;
-        let (end, state) = ((log.last_term(), log.last()), log.into_state());
-        state.fault().map_or(Ok(()), |fault| Err(failed(fault)))?;
-        let choices = state.settings.choices().iter();
-        let settings =
-            choices.filter_map(|(name, choice)| Some((name.clone(), choice.text.clone()?)));
-        let what = if source.generation().is_some() { "newest backup in" } else { "folder" };
-        let (name, last_ms) = (format!("{what} {}", path.display()), state.log_time_ms());
-        Ok((Self { path: path.into(), options, cluster, end, last_ms, name }, settings.collect()))
-    }
-
     pub(super) fn time(&self) -> String {
         local(self.last_ms).strftime("%Y-%m-%d %H:%M:%S").to_string()
-    }
-
-    /// Within one cluster, the log with the later end has every committed entry of the other (Raft, section 5.4.1).
-    fn compare(&self, other: &Self) -> Ordering {
-        if self.cluster == other.cluster {
-            self.end.cmp(&other.end)
-        } else {
-            self.last_ms.cmp(&other.last_ms)
-        }
     }
 }
 
@@ -75,58 +51,218 @@ pub(super) fn beside(install: &Installation, suffix: &str) -> PathBuf {
     data.with_added_extension(suffix)
 }
 
-/// An unused path for the present data folder. Later ones sort after earlier ones.
+/// An unused path for the present data folder.
 pub(super) fn name_for_kept(install: &Installation) -> PathBuf {
-    beside(install, &format!("{KEPT}{}", jiff::Timestamp::now().strftime("%Y-%m-%dT%H-%M-%SZ")))
+    let time = jiff::Timestamp::now().strftime("%Y-%m-%dT%H-%M-%SZ").to_string();
+    let path = |number: usize| {
+        let number = if number == 1 { String::new() } else { format!("-{number}") };
+        beside(install, &format!("{KEPT}{time}{number}"))
+    };
+    (1..usize::MAX).map(path).find(|path| !path.exists()).unwrap_or_default()
 }
 
-/// The folders that earlier recoveries have kept, the latest first.
+/// The folders that earlier recoveries have kept.
 fn kept_folders(install: &Installation) -> Vec<PathBuf> {
     let prefix = beside(install, KEPT);
     let entries = prefix.parent().and_then(|folder| folder.read_dir().ok()).into_iter().flatten();
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| path.to_string_lossy().starts_with(&*prefix.to_string_lossy()));
-    paths.sort_by(|first, second| second.cmp(first));
+    paths.sort();
     paths
 }
 
-/// Lists the copies at this machine's folder, at the chat's backup location and at the paths in `more`. Returns the most recent one.
-pub(super) fn newest(
-    install: &Installation,
-    key: &Key,
-    more: &[PathBuf],
-) -> Result<ChatCopy, StartError> {
-    let read = |path: &Path, options| {
-        let copy = ChatCopy::read(install, key, path, options);
-        copy.inspect_err(|error| warn(&format!("this copy cannot be used: {error}"))).ok()
-    };
-    // An interrupted recovery may have moved the data folder away.
-    let mut folders =
-        install.has_data().then(|| install.data()).into_iter().chain(kept_folders(install));
-    let (own, settings) = folders.find_map(|path| read(&path, SourceOptions::default())).unzip();
-    let stores = backup_settings(|flag| install.get(flag), &settings.unwrap_or_default())
-        .map_err(StartError::Other)?;
-    let options = |chat| SourceOptions {
-        choice: Choice { chat, ..Choice::default() },
-        bucket: stores.bucket.clone(),
-    };
-    let place = stores.backup_to.as_ref().map(|place| PathBuf::from(place.to_string()));
-    let backup =
-        place.and_then(|place| read(&place, options(own.as_ref().map(|copy| copy.cluster))));
-    let mut copies: Vec<ChatCopy> = own.into_iter().chain(backup.map(|(copy, _)| copy)).collect();
-    for path in more {
-        // The operator expects this one to count.
-        copies.push(ChatCopy::read(install, key, path, options(None))?.0);
+/// Finds the copies that one machine can reach.
+pub(super) struct Search<'a> {
+    pub(super) install: &'a Installation,
+    pub(super) key: &'a Key,
+    /// The chat that the operator has chosen.
+    pub(super) chat: Option<ClusterId>,
+}
+
+impl Search<'_> {
+    /// Lists the copies in this machine's folders, at the chat's backup location and at the paths in `more`. Returns the latest one.
+    pub(super) fn latest(&self, more: &[PathBuf]) -> Result<ChatCopy, StartError> {
+        let install = self.install;
+        let own = install
+            .has_data()
+            .then(|| usable(self.read(&install.data(), SourceOptions::default())));
+        let own = own.flatten().filter(|copy| copy.rank.end.1 > 1);
+        let own_rank = own.as_ref().map(|copy| copy.rank.clone());
+        let mut copies = Vec::from_iter(own);
+        if copies.iter().all(|copy| !self.is_chosen(copy)) {
+            copies.extend(self.read_kept_folders());
+        }
+        let ranks: Vec<_> = copies.iter().map(|copy| &copy.rank).collect();
+        let settings = latest(&ranks).first().map(|at| copies[*at].settings.clone());
+        let stores = places::of_backups(install, &settings.unwrap_or_default())?;
+        if let Some(place) = &stores.backup_to {
+            copies.extend(
+                usable(self.read_place(place, &stores.bucket, own_rank.as_ref()))
+                    .into_iter()
+                    .flatten(),
+            );
+        }
+        // The operator expects these to count.
+        for path in more {
+            let place = Place::parse(&path.to_string_lossy()).map_err(StartError::Usage)?;
+            if Source::has_generations(path, &place) {
+                copies.extend(self.read_place(&place, &stores.bucket, None)?);
+            } else {
+                copies.push(self.read(path, SourceOptions::default())?);
+            }
+        }
+        copies.retain(|copy| self.is_chosen(copy));
+        self.choose(copies)
     }
-    // Of equal copies, the first is chosen.
-    let chosen = (0..copies.len()).min_by(|first, second| copies[*second].compare(&copies[*first]));
-    let problem = "this machine finds no usable copy of the chat; name a backup location or a data folder with --from";
-    let chosen = chosen.ok_or_else(|| StartError::Other(problem.into()))?;
-    let mut rows = vec![["COPY", "LAST CHANGE", "ENTRIES", ""].map(String::from)];
-    for (place, copy) in copies.iter().enumerate() {
-        let mark = if place == chosen { "will be used" } else { "" };
-        rows.push([copy.name.clone(), copy.time(), copy.end.1.to_string(), mark.into()]);
+
+    fn is_chosen(&self, copy: &ChatCopy) -> bool {
+        self.chat.is_none_or(|id| id == copy.rank.cluster)
     }
-    say!("\n{}", columns(&rows));
-    Ok(copies.swap_remove(chosen))
+
+    fn read(&self, path: &Path, options: SourceOptions) -> Result<ChatCopy, StartError> {
+        let source =
+            Source::open(path, &options, Some(self.key), (None, Some(&self.install.data())))?;
+        let failed = |problem| StartError::Data { path: path.into(), problem, source: None };
+        let (_, stored) = verify::<Stored>(source.folder(), Some(self.key))?;
+        let log = OfflineLog::read(&stored, &Wanted::default()).map_err(failed)?;
+        let mut rank = log.rank().cloned().ok_or_else(|| failed("has no chat".into()))?;
+        let state = log.into_state();
+        state.fault().map_or(Ok(()), |fault| Err(failed(fault)))?;
+        let lineage = stored.records.iter().rev().find_map(Lineage::of_record);
+        let is_folder = source.generation().is_none();
+        if is_folder {
+            place_after_parent(&mut rank, path);
+        }
+        Ok(ChatCopy {
+            path: path.into(),
+            options,
+            is_outdated: lineage.is_some_and(|known| {
+                known.is_of(Some(rank.cluster)) && known.successor().is_some()
+            }),
+            rank,
+            last_ms: state.log_time_ms(),
+            name: format!(
+                "{} {}",
+                if is_folder { "folder" } else { "newest backup in" },
+                path.display()
+            ),
+            settings: places::settings_in(&state),
+        })
+    }
+
+    /// An earlier recovery has seen each of these folders, and has founded its successor, unless that recovery was interrupted.
+    fn read_kept_folders(&self) -> Vec<ChatCopy> {
+        let install = self.install;
+        let is_interrupted =
+            beside(install, UNFINISHED).exists() || install.get("recover").is_some();
+        let read = |path: &PathBuf| self.read(path, SourceOptions::default()).ok();
+        let mut copies: Vec<ChatCopy> = kept_folders(install).iter().filter_map(read).collect();
+        copies.retain(|copy| copy.rank.end.1 > 1);
+        for copy in &mut copies {
+            copy.rank.is_given_up = true;
+            copy.is_outdated |= !is_interrupted;
+        }
+        copies
+    }
+
+    /// The latest backup of each chat that counts. Beside a data folder with the rank `own`, those are its chat and its successors.
+    fn read_place(
+        &self,
+        place: &Place,
+        bucket: &BucketSettings,
+        own: Option<&CopyRank>,
+    ) -> Result<Vec<ChatCopy>, StartError> {
+        let backups = Backups::new(bucket.open(place)?, Some(self.key));
+        let chats = chats_in(&backups)?;
+        let candidates = chats.candidates(&backups);
+        if candidates.is_empty() {
+            return Err(StartError::Other(format!(
+                "{place} has only backups that need another key"
+            )));
+        }
+        let mut copies = Vec::new();
+        for id in chats.generations.keys().copied() {
+            let counts = match (self.chat, own) {
+                (Some(chosen), _) => id == chosen,
+                (None, Some(own)) if id == own.cluster => true,
+                (None, Some(own)) => {
+                    let turn =
+                        rank_of_chat(&backups, &chats, id)?.ancestry.turn_against(own.cluster);
+                    candidates.contains(&id) && turn > own.ancestry.turn_against(id)
+                }
+                (None, None) => candidates.contains(&id),
+            };
+            if counts {
+                let choice = Choice { chat: Some(id), ..Choice::default() };
+                let read = self.read(
+                    place.to_string().as_ref(),
+                    SourceOptions { choice, bucket: bucket.clone() },
+                );
+                // Without its successor, an older chat would look like the latest.
+                let mut copy = read.map_err(|error| {
+                    StartError::Other(format!("the backups of the chat {id}: {error}"))
+                })?;
+                chats.add_take_overs(&mut copy.rank);
+                copy.is_outdated |= copy.rank.is_given_up;
+                copies.push(copy);
+            }
+        }
+        Ok(copies)
+    }
+
+    /// Prints `copies`, and returns the latest. Fails if they have diverged, or if the latest chat is not among them.
+    fn choose(&self, mut copies: Vec<ChatCopy>) -> Result<ChatCopy, StartError> {
+        let found = latest(&copies.iter().map(|copy| &copy.rank).collect::<Vec<_>>());
+        let is_outdated =
+            |id| copies.iter().any(|copy| copy.rank.cluster == id && copy.is_outdated);
+        let chosen = match found[..] {
+            [] => {
+                let problem = "this machine finds no usable copy of the chat; name a backup location or a data folder with --from";
+                return Err(StartError::Other(problem.into()));
+            }
+            [only] if self.chat.is_none() && is_outdated(copies[only].rank.cluster) => Err(format!(
+                "another chat has taken over from this one, and this machine finds no copy of that chat. Run roundtable recover on one of its machines, or name its backups or its data folder with --from. To give up all that people have written there, add --chat {}",
+                copies[only].rank.cluster
+            )),
+            [only] => Ok(only),
+            _ => Err("these chats have diverged: each may have messages that the other lacks. Choose one with --chat ID; the chat with the most recoveries is usually the one that people have used last. To read a copy first: roundtable export PATH --all --html, and for a backup location also --chat ID".into()),
+        };
+        let mut rows =
+            vec![["COPY", "CHAT", "RECOVERIES", "LAST CHANGE", "ENTRIES", ""].map(String::from)];
+        for (at, copy) in copies.iter().enumerate() {
+            let CopyRank { cluster, recoveries, end, .. } = &copy.rank;
+            let mark = if chosen == Ok(at) { "will be used" } else { "" };
+            rows.push([
+                copy.name.clone(),
+                cluster.to_string(),
+                recoveries.to_string(),
+                copy.time(),
+                end.1.to_string(),
+                mark.into(),
+            ]);
+        }
+        say!("\n{}", columns(&rows));
+        let chosen = chosen
+            .map_err(|problem| StartError::Other(format!("nothing was changed: {problem}")))?;
+        Ok(copies.swap_remove(chosen))
+    }
+}
+
+fn usable<T>(read: Result<T, StartError>) -> Option<T> {
+    read.inspect_err(|error| warn(&format!("this copy cannot be used: {error}"))).ok()
+}
+
+/// A data folder that an operator recovers from is no trial. So it follows its parent, also without a recorded take-over.
+fn place_after_parent(rank: &mut CopyRank, folder: &Path) {
+    // Versions before 0.8 recorded only this, and not the term.
+    if let Some(original) = original::read(folder)
+        && original.cluster != rank.cluster
+        && rank.ancestry.ancestors.is_empty()
+    {
+        let parent = Ancestor { cluster: original.cluster, shared: (NUMBER_MAX, original.last) };
+        rank.ancestry = rank.ancestry.of_child(parent);
+    }
+    if let Some(parent) = rank.ancestry.parent() {
+        rank.ancestry.take_over(parent, 0);
+    }
 }

@@ -24,6 +24,7 @@ use crate::cli::environment::variable_of;
 use crate::cli::output::{in_one_piece, say};
 use crate::cli::server::authority_ranges;
 use crate::cli::{compose, text_of, warn};
+use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::config;
 use crate::config::key_file::given_key;
 use crate::config::moved;
@@ -152,6 +153,12 @@ impl Installation {
         self.foreground.is_some() || compose::is_used() || self.folder.join(RUN_FLAGS).exists()
     }
 
+    /// Whether `roundtable run` has set this machine up with `--founders`.
+    pub(super) fn has_founders(&self) -> bool {
+        let flags = fs::read(self.folder.join(RUN_FLAGS)).unwrap_or_default();
+        serde_json::from_slice::<Value>(&flags).is_ok_and(|flags| flags.get("founders").is_some())
+    }
+
     /// Runs the last steps of a setup. A server in the foreground shares the output, and its log must not interrupt links and tokens.
     pub(super) fn summarise<T>(&self, steps: impl FnOnce() -> T) -> T {
         if self.foreground.is_some() { in_one_piece(steps) } else { steps() }
@@ -163,7 +170,9 @@ impl Installation {
         if install.has_data() {
             say!("This machine is set up already.");
         } else if !install.is_new {
-            say!("This machine has the settings of an earlier setup, but no data.");
+            say!(
+                "This machine has the settings of an earlier setup, but no data. {RECOVER_FROM_BACKUPS}"
+            );
         } else if let Some(outer) = machine.dir.as_deref().and_then(local::enclosing_chat) {
             warn(&format!(
                 "{} is inside the folder of another server, {}",

@@ -3,43 +3,109 @@
 use std::io::IsTerminal as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::Once;
+use std::sync::{Once, OnceLock};
 
 use super::Installation;
 use super::installation::PACKAGE_FOLDER;
 use crate::cli::args::ConnectArgs;
-use crate::cli::connect::named_cluster;
+use crate::cli::connect::{NO_ROOM, named_cluster};
 use crate::cli::output::{note, quoted};
 use crate::cli::{compose, warn};
+use crate::client::explain::RECOVER_FROM_BACKUPS;
+use crate::client::fetch_status_of_room;
 use crate::config;
 use crate::error::StartError;
+use crate::network::tls::ClientTls;
+use crate::server::replicated_log::offline::Replay;
+use crate::storage::backup::read_without_blocks;
 
 /// The `--dir` in the manual.
 const USUAL_FOLDER: &str = "chat";
 
+/// The `--dir` that the operator has typed.
+static TYPED_FOLDER: OnceLock<PathBuf> = OnceLock::new();
+
 /// `args` with the servers of the installation, its own first, and with its key. The error says where the command has looked.
 pub(in crate::cli) fn with_installation(args: &ConnectArgs) -> Result<ConnectArgs, StartError> {
     let install = find()?;
-    let differs = |flag, typed: String| install.get(flag) != Some(typed);
-    if named_cluster(args).is_some_and(|name| differs("cluster", name.to_string()))
-        || (args.discovery_port != config::DISCOVERY_PORT
-            && differs("discovery-port", args.discovery_port.to_string()))
-    {
+    if means_other_chat(args, &install) {
         return Err(StartError::Other(format!(
             "the chat in {} has another --cluster or --discovery-port",
             install.folder.display()
         )));
     }
-    let mut args = args.clone();
-    args.connect = [vec![install.local_address()], install.peers()].concat();
-    if args.tls.is_none() && args.key()?.is_none() {
-        args.key_file = Some(install.key_file());
-    }
+    let mut args = with_key_of(&install, args)?;
+    args.connect = member_addresses(&install, args.tls()?.as_ref());
     note!("Using the chat in {}.", install.folder.display());
     Ok(args)
 }
 
-/// Warns once if the `discovered` servers are not those of the installation. Released scripts rely on discovery coming first.
+/// `args` completed from the installation in `--dir` or `ROUNDTABLE_DIR`. `None` if there is none, or if `args` mean another chat.
+pub(in crate::cli) fn with_named_installation(
+    args: &ConnectArgs,
+) -> Result<Option<ConnectArgs>, StartError> {
+    let typed = args.addresses()?;
+    if named_folder().is_none() {
+        return Ok(None);
+    }
+    if typed.is_empty() {
+        // Only `--cluster` and `--discovery-port` that differ from the installation's lead back to discovery.
+        let is_overridden = find().map_or_else(
+            |_| named_cluster(args).is_some() || args.discovery_port != config::DISCOVERY_PORT,
+            |install| means_other_chat(args, &install),
+        );
+        return (!is_overridden || TYPED_FOLDER.get().is_some())
+            .then(|| with_installation(args))
+            .transpose();
+    }
+    let Ok(install) = find() else { return Ok(None) };
+    let known: Vec<_> = [install.local_address()]
+        .into_iter()
+        .chain(install.get("advertise"))
+        .chain(install.peers())
+        .collect();
+    let completed =
+        typed.iter().all(|address| known.contains(address)).then(|| with_key_of(&install, args));
+    Ok(completed.transpose()?.filter(|completed| completed != args))
+}
+
+fn means_other_chat(args: &ConnectArgs, install: &Installation) -> bool {
+    let differs = |flag, typed: String| install.get(flag) != Some(typed);
+    named_cluster(args).is_some_and(|name| differs("cluster", name.to_string()))
+        || (args.discovery_port != config::DISCOVERY_PORT
+            && differs("discovery-port", args.discovery_port.to_string()))
+}
+
+fn with_key_of(install: &Installation, args: &ConnectArgs) -> Result<ConnectArgs, StartError> {
+    let mut args = args.clone();
+    if args.tls.is_none() && args.key()?.is_none() {
+        args.key_file = Some(install.key_file());
+    }
+    Ok(args)
+}
+
+/// This machine's server, and then the members that it or its data folder knows. The `peers` of a machine may be outdated.
+fn member_addresses(install: &Installation, tls: Option<&ClientTls>) -> Vec<String> {
+    let own = install.local_address();
+    let mut members: Vec<String> = match fetch_status_of_room(&own, NO_ROOM, tls) {
+        Ok(status) => status.addresses().map(ToString::to_string).collect(),
+        Err(_) => {
+            let key = install.key().ok().flatten();
+            let read = read_without_blocks::<Replay>(&install.data(), key.as_ref());
+            read.map(|folder| folder.member_addresses()).unwrap_or_default()
+        }
+    };
+    let knows_chat = members.len() > 1 || install.peers().is_empty();
+    if !knows_chat {
+        members = install.peers();
+    }
+    members.retain(|address| *address != own && Some(address) != install.get("advertise").as_ref());
+    members.insert(0, own);
+    members
+}
+
+/// Warns once if the `discovered` servers are not those of the installation. Released scripts rely on discovery coming before an
+/// installation that nobody has named.
 pub(in crate::cli) fn warn_if_passed_over(discovered: &[String]) {
     static CHECK: Once = Once::new();
     let used = format!("using {}, which has answered UDP discovery", discovered.join(","));
@@ -60,37 +126,67 @@ pub(in crate::cli) fn warn_if_passed_over(discovered: &[String]) {
     });
 }
 
-/// The command that starts the installation's server, if that has one of the `addresses`.
-pub(in crate::cli) fn start_command(addresses: &[String]) -> Option<String> {
+/// What to do if no server answers, and the installation's server has one of the `addresses`.
+pub(in crate::cli) fn remedy_for_stopped(addresses: &[String]) -> Option<String> {
     let install = find().ok().filter(|install| addresses.contains(&install.local_address()))?;
-    Some(if compose::is_used() {
+    let command = if compose::is_used() {
         "docker compose up --detach".into()
     } else if install.is_package {
         "systemctl start roundtable".into()
     } else {
         let command = if install.belongs_to_run() { "run" } else { "init" };
         format!("roundtable {command} --dir {}", quoted(&install.folder.to_string_lossy()))
+    };
+    let remedy = format!("Start this machine's server: {command}");
+    Some(if install.has_data() {
+        remedy
+    } else {
+        format!(
+            "This machine has no data folder. {RECOVER_FROM_BACKUPS}. If other servers have the chat, start those first. {remedy}"
+        )
     })
 }
 
-fn named_folder() -> Option<PathBuf> {
-    std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from)
+/// Makes `folder` the installation of this command.
+pub(super) fn name_folder(folder: &Path) {
+    TYPED_FOLDER.get_or_init(|| folder.into());
 }
 
-fn find() -> Result<Installation, StartError> {
+fn named_folder() -> Option<PathBuf> {
+    let variable =
+        || std::env::var_os("ROUNDTABLE_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from);
+    TYPED_FOLDER.get().cloned().or_else(variable)
+}
+
+/// The current folder, or else the usual one in it, if that has a chat.
+fn nearby_folder(current: &Path) -> Option<PathBuf> {
+    let usual = current.join(USUAL_FOLDER);
+    let candidates = [Some(current.into()), is_own(&usual).then_some(usual)];
+    candidates.into_iter().flatten().find(|dir| is_own_chat(dir))
+}
+
+/// The folder for `recover` without `--dir`, which has always meant the package, if that is set up.
+pub(super) fn folder_without_package() -> Option<PathBuf> {
+    let has_package = Installation::inspect(None).is_ok_and(|package| package.is_some());
+    nearby_folder(&std::env::current_dir().ok()?).filter(|_| !has_package)
+}
+
+/// The installation that the operator has named, or else a nearby one, or else that of the package.
+pub(super) fn find() -> Result<Installation, StartError> {
     if let Some(named) = named_folder() {
-        return Installation::inspect(Some(&named))?.ok_or_else(|| {
-            StartError::Other(format!("ROUNDTABLE_DIR is {}, which has no chat", named.display()))
+        let source = if TYPED_FOLDER.get().is_some() { "--dir" } else { "ROUNDTABLE_DIR" };
+        let dir = Some(&*named)
+            .filter(|dir| *dir != Path::new(PACKAGE_FOLDER) || dir.join("settings.json").exists());
+        return Installation::inspect(dir)?.ok_or_else(|| {
+            StartError::Other(format!("{source} is {}, which has no chat", named.display()))
         });
     }
     let current = std::env::current_dir().unwrap_or_else(|_| ".".into());
-    let usual = current.join(USUAL_FOLDER);
-    let candidates = [Some(&*current), is_own(&usual).then_some(&*usual)];
-    Installation::inspect(candidates.into_iter().flatten().find(|dir| is_own_chat(dir)))?.ok_or_else(|| {
+    Installation::inspect(nearby_folder(&current).as_deref())?.ok_or_else(|| {
         StartError::Other(format!(
-            "you have no chat in {}, {} or {PACKAGE_FOLDER}; ROUNDTABLE_DIR names another folder",
+            "you have no chat in {}, {} or {PACKAGE_FOLDER}; --dir or ROUNDTABLE_DIR names another folder",
             current.display(),
-            usual.display()
+            current.join(USUAL_FOLDER).display()
         ))
     })
 }

@@ -1,6 +1,6 @@
 //! The settings that differ between machines, and their defaults.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -111,6 +111,10 @@ impl MachineArgs {
     pub(super) fn correct(&self, install: &mut Installation) -> Result<(), StartError> {
         let Some(old) = install.get("advertise") else { return Ok(()) };
         let new = place_at(self.advertise.as_ref().unwrap_or(&old))?;
+        let [(_, address), _, _] = &new;
+        if *address != old && self.listen.is_none() && listen_follows(install, &old, address) {
+            install.set("listen", address);
+        }
         for (((flag, old), (_, new)), typed) in
             place_at(&old)?.into_iter().zip(new).zip(self.typed())
         {
@@ -194,6 +198,16 @@ impl MachineArgs {
         }
         Ok(())
     }
+}
+
+/// Whether `install` listens on the one IP address that it gives up when it moves from `old` to the IP address `new`.
+fn listen_follows(install: &Installation, old: &str, new: &str) -> bool {
+    let ip_in = |address: &str| address.parse::<SocketAddr>().ok().map(|address| address.ip());
+    let Some(listens) = install.get("listen").and_then(|listen| ip_in(&listen)) else {
+        return false;
+    };
+    let is_gone = || UdpSocket::bind((listens, 0)).is_err();
+    ip_in(new).is_some() && !listens.is_unspecified() && (ip_in(old) == Some(listens) || is_gone())
 }
 
 /// The settings that follow from the `typed` address.

@@ -7,17 +7,21 @@ use clap::{Args as _, FromArgMatches as _};
 use super::{InitArgs, Installation};
 use crate::cli::backups::order;
 use crate::cli::connect::Servers;
-use crate::cli::output::say;
+use crate::cli::output::{quoted, say};
+use crate::cli::render::counted;
 use crate::cli::{text_of, warn};
 use crate::client::explain::owners;
 use crate::client::fetch_status;
+use crate::config::outside::backup_settings;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::operation::{Progress, Skip, Task};
-use crate::domain::content::settings::{NONE, PLACES, WORDS_FOR_NONE};
+use crate::domain::content::settings::{NONE, PLACES, Values, WORDS_FOR_NONE};
 use crate::domain::input::keyword;
 use crate::domain::visible::visible_lines;
 use crate::error::StartError;
+use crate::server::chat_state::ReplicatedStorage;
+use crate::storage::objects::generations::Backups;
 use crate::storage::objects::{Objects, has_files, owner, try_writing};
 
 /// The package's service does not see these folders, or loses their contents when it stops.
@@ -122,6 +126,42 @@ pub(super) fn for_restore(
     let read =
         command.try_get_matches_from(words).and_then(|it| BucketSettings::from_arg_matches(&it));
     read.map_err(|it| StartError::Usage(text_of(&it)))
+}
+
+/// The chat's own settings in `state`, also those that wait for a take-over.
+pub(super) fn settings_in(state: &ReplicatedStorage) -> Values {
+    let choices = state.settings.choices().iter();
+    choices.filter_map(|(name, choice)| Some((name.clone(), choice.text.clone()?))).collect()
+}
+
+/// The backup location of `install`, and how to reach its store. The settings of the `chat` override the machine's.
+pub(super) fn of_backups(
+    install: &Installation,
+    chat: &Values,
+) -> Result<StoreSettings, StartError> {
+    backup_settings(|flag| install.get(flag), chat).map_err(StartError::Other)
+}
+
+/// Warns if nobody has an account in the chat of `own` yet, and its backup location has the backups of another chat.
+pub(super) fn warn_of_earlier_chat(install: &Installation, own: &Servers) -> Option<()> {
+    let status = own.status().ok()?;
+    let is_new = status.limits.get("accounts")?.now == 0 && status.operation.ancestry.is_empty();
+    let stores = of_backups(install, &Values::new())
+        .ok()
+        .filter(|_| is_new && status.operation.sites.is_none())?;
+    let place = stores.backup_to?;
+    let mut chats = Backups::new(stores.bucket.open(&place).ok()?, None).chats().ok()?.generations;
+    chats.remove(&status.cluster_id?);
+    let count = chats
+        .values()
+        .map(|generations| generations.len() as u64)
+        .reduce(|all, more| all + more)?;
+    warn(&format!(
+        "this chat is NEW and empty, but {place} has {} of an earlier chat. If this machine has lost its data, do not use the link below. Stop the server, move its folder away, and restore with the earlier chat's key: roundtable init --restore {} --key-file FILE",
+        counted(count, "backup"),
+        quoted(&place.to_string())
+    ));
+    Some(())
 }
 
 /// Waits until the server has written to its places, and says whose they are. A later start only warns: it must work while a store is down.

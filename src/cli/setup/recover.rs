@@ -8,7 +8,7 @@
 //! Promise: the command deletes no copy of the chat, and can be killed and repeated at any point. Until the new folder is in place, a repeat
 //! begins again, with the kept folder as a copy. From then on, the setting `recover` says that only the last steps remain.
 //!
-//! The recovered chat has a new cluster id, so its servers refuse an old machine that returns.
+//! The recovered chat has a new cluster id, so its servers refuse an old machine that returns. That machine then stops serving.
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
@@ -17,10 +17,10 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::copies::{self, ChatCopy};
+use super::copies::{self, ChatCopy, Search};
 use super::installation::unusable;
 use super::{Installation, LOOK, await_clients, conclude, invite_servers, own_server, places};
-use super::{service, settle, start, trust};
+use super::{loan, local, service, settle, start, trust};
 use crate::cli::Outcome;
 use crate::cli::args::ConnectArgs;
 use crate::cli::backups::take_over_all;
@@ -29,7 +29,9 @@ use crate::cli::consequences::{Consent, Plan};
 use crate::cli::explain::ask_everyone;
 use crate::cli::output::say;
 use crate::cli::restore::{RestoreArgs, restore};
+use crate::domain::content::certificate::name_at;
 use crate::domain::content::{ClusterStatus, Liveness};
+use crate::domain::input::address::TypedAddress;
 use crate::domain::{ClusterId, Key, NodeId};
 use crate::error::StartError;
 use crate::storage::files::if_present;
@@ -39,7 +41,7 @@ const SEARCH: Duration = Duration::from_secs(6);
 
 pub(crate) const RECOVER_EXAMPLES: &str = "\
 Run this on a machine that has survived, when most others are lost for good.
-It restores the newest of this machine's data folder and the backups, and keeps the old folder.
+It restores the latest of this machine's data folder and the backups, and keeps the old folder.
 
 Examples:
   roundtable recover
@@ -48,18 +50,23 @@ Examples:
 /// The options of `roundtable recover`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct RecoverArgs {
-    /// The folder that `init` or `join` was given [default: use the package]
+    /// The folder that `init` or `join` was given [default: the package, or else the chat in the current folder]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Also consider this backup location, backup or data folder; may be repeated
     #[arg(long, value_name = "PLACE")]
     from: Vec<PathBuf>,
+    /// The chat to recover, if the command has listed copies that have diverged
+    #[arg(long, value_name = "ID")]
+    chat: Option<ClusterId>,
     #[command(flatten)]
     consent: Consent,
 }
 
 pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError> {
-    let (mut install, key) = open(args.dir.as_deref())?;
+    let dir = args.dir.clone().or_else(local::folder_without_package);
+    let loan = dir.as_deref().map(loan::borrow).transpose()?.flatten();
+    let (mut install, key) = open(dir.as_deref())?;
     let (own, id) = (own_server(&install, &key)?, install.id()?);
     let answers = search_majority(&install, &own);
     let working = answers.iter().find(|status| hears_majority(status, &answers));
@@ -74,15 +81,16 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         return plan.carry_out(args.consent, &own, || finish(&mut install, &key, original));
     }
     must_be_movable(&install)?;
-    let newest = copies::newest(&install, &key, &args.from)?;
+    let newest = Search { install: &install, key: &key, chat: args.chat }.latest(&args.from)?;
     answers
         .iter()
         .filter(|status| status.node != id)
         .try_for_each(|other| must_be_stopped(other, &newest))?;
     plan_for(&newest).carry_out(args.consent, &own, || {
-        let authority = trust::fingerprint(&own);
+        // The names in the certificate authority may come from the environment of `run`, which starts the server again.
+        let authority = trust::fingerprint(&own).filter(|_| loan.is_none());
         replace_data(&mut install, &key, &newest)?;
-        let finished = finish(&mut install, &key, newest.cluster);
+        let finished = finish(&mut install, &key, newest.rank.cluster);
         trust::report_change(authority, &own);
         finished
     })
@@ -147,7 +155,8 @@ fn hears_majority(status: &ClusterStatus, answers: &[ClusterStatus]) -> bool {
         |status: &ClusterStatus| status.order.as_ref().map(|order| (order.last_term, order.last));
     let is_later =
         |other: &ClusterStatus| other.cluster_id == status.cluster_id && end(other) > end(status);
-    !answers.iter().any(is_later)
+    status.operation.successor.is_none()
+        && !answers.iter().any(is_later)
         && is_majority(status, |id| {
             *id == status.node
                 || status
@@ -171,12 +180,14 @@ fn refusal_for_majority(working: &ClusterStatus, is_own: bool) -> StartError {
 
 /// Refuses the recovery while `other` runs with a log of the lost cluster.
 fn must_be_stopped(other: &ClusterStatus, newest: &ChatCopy) -> Result<(), StartError> {
-    let is_old = other.cluster_id == Some(newest.cluster);
+    let is_old = other.cluster_id == Some(newest.rank.cluster);
     let Some(order) = other.order.as_ref().filter(|_| is_old) else { return Ok(()) };
-    let remedy = if (order.last_term, order.last) > newest.end {
+    let remedy = if (order.last_term, order.last) > newest.rank.end {
         "has more of the chat than this machine; stop this machine's server, and run roundtable recover there"
-    } else {
+    } else if other.can_serve_chat() {
         "still runs as a member of the old cluster; stop its server, and repeat this command"
+    } else {
+        return Ok(());
     };
     Err(StartError::Other(format!("nothing was changed: {} {remedy}", other.node)))
 }
@@ -205,14 +216,14 @@ fn plan_for(newest: &ChatCopy) -> Plan {
         newest.time()
     ));
     plan.note(
-        "This machine takes over the chat's backups, bucket, certificates and mail, and refuses the data folders of the other machines. Go on only if these are lost for good.".into(),
+        "This machine takes over the chat's backups, bucket, certificates and mail, and the other machines stop serving if they return. Go on only if these are lost for good.".into(),
     );
     plan
 }
 
 /// Restores `copy` as the data folder, and keeps the former one beside it.
 fn replace_data(install: &mut Installation, key: &Key, copy: &ChatCopy) -> Result<(), StartError> {
-    let (data, unfinished) = (install.data(), copies::beside(install, "unfinished"));
+    let (data, unfinished) = (install.data(), copies::beside(install, copies::UNFINISHED));
     service::stop(install)?;
     if_present(fs::remove_dir_all(&unfinished)).map_err(unusable(&unfinished))?;
     service::prepare_data(install, &unfinished)?;
@@ -233,12 +244,15 @@ fn replace_data(install: &mut Installation, key: &Key, copy: &ChatCopy) -> Resul
         );
     }
     // Only now: with this setting, the old folder would found the new cluster.
-    install.set("recover", &copy.cluster.to_string());
+    install.set("recover", &copy.rank.cluster.to_string());
+    if !install.has_founders() {
+        install.unset("peers");
+    }
     install.save(key)?;
     rename(&unfinished, &data)
 }
 
-fn rename(from: &Path, to: &Path) -> Result<(), StartError> {
+pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StartError> {
     let synced = |()| File::open(to.parent().unwrap_or(to))?.sync_all();
     fs::rename(from, to).and_then(synced).map_err(|error| StartError::Data {
         path: from.into(),
@@ -263,10 +277,30 @@ fn finish(
     });
     let trusted = trust::await_held(&own).map(drop).map_err(StartError::from);
     settle(install, key, &own)?;
-    invite_servers(install, &own, key)?;
-    say!(
-        "\nIf you can, give the new machines the ids and addresses of the lost ones. Otherwise, people who open the chat at a lost address need a new one."
-    );
+    if install.has_founders() {
+        say!("\nEach other founder joins by itself, once it runs with an empty data folder.");
+    } else {
+        invite_servers(install, &own, key)?;
+        say!(
+            "\nIf you can, give the new machines the ids and addresses of the lost ones. Otherwise, people who open the chat at a lost address need a new one."
+        );
+        advise_on_dns(install, &own);
+    }
     let outcome = conclude(install, &own);
     taken.and(trusted).and_then(|()| places::confirm(install, &own)).map(|()| outcome)
+}
+
+/// The chat's name may lead to the lost machines.
+fn advise_on_dns(install: &Installation, own: &Servers) {
+    let host_in =
+        |address: &str| name_at(&TypedAddress::parse(address).ok()?.with_port(Some(443)).ok()?);
+    let url = own.status().ok().and_then(|status| status.operation.chat_url);
+    let own_name = install.get("advertise").and_then(|address| host_in(&address));
+    if let Some(name) =
+        url.and_then(|url| host_in(&url)).filter(|name| Some(name) != own_name.as_ref())
+    {
+        say!(
+            "Check the DNS record of {name}: it must lead to this machine, and no longer to the lost ones."
+        );
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! | the folder | what comes first |
 //! |---|---|
-//! | has no data, or its setup has not succeeded | `join` with a token, and `init` without one |
+//! | has no data, or its setup has not succeeded | `join` with a token, a joint start with [`founders`], and otherwise `init` |
 //! | was set up with other flags | `init` with the flags that have changed |
 //! | was set up with these flags | nothing: a restart needs no other server, prints no secret, and undoes no `settings set` |
 //!
@@ -18,6 +18,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use super::foreground::Foreground;
 use super::installation::{RUN_FLAGS, unusable, write};
 use super::{InitArgs, Installation, JoinArgs, JoinOptions, LOOK, init, join, own_server, start};
+use super::{founders, loan, service};
 use crate::cli::args::offline::Choice;
 use crate::cli::certificates::DomainArgs;
 use crate::cli::connect::Servers;
@@ -57,6 +58,9 @@ pub(crate) struct RunArgs {
     /// Join the chat that has printed this token, instead of making a new one
     #[arg(long, value_name = "TOKEN")]
     join_token: Option<String>,
+    /// Found the chat together with the machines at these addresses, or join it there; all need the same --key-file
+    #[arg(long, value_name = "HOST[:PORT],…", value_delimiter = ',', conflicts_with_all = ["join_token", "restore", "domain"])]
+    founders: Vec<String>,
     #[command(flatten)]
     join: JoinOptions,
     #[command(flatten)]
@@ -72,6 +76,7 @@ fn adapt(flag: Arg) -> Arg {
         Some("accept-terms") => {
             flag.env(variable_of("accept-terms")).hide_env(true).value_parser(yes_or_no)
         }
+        Some("key-file") => flag.help("With --restore or --founders: file with the cluster key"),
         Some("site" | "replace") => flag.requires("join_token"),
         // A changed `--advertise` implies it.
         Some("move") => flag.hide(true),
@@ -92,6 +97,9 @@ impl RunArgs {
             Some((flag.get_long()?.into(), values.join(",")))
         });
         self.flags = given.collect();
+        self.flags.extend(
+            (!self.founders.is_empty()).then(|| ("founders".into(), self.founders.join(","))),
+        );
     }
 
     fn token(&self) -> Option<JoinToken> {
@@ -137,17 +145,34 @@ pub(in crate::cli) fn run(mut args: RunArgs) -> Result<Outcome, StartError> {
 /// Returns at a signal, or when the server has ended. The setup can be cut off at any point.
 fn supervise(args: RunArgs, server: &Foreground, signal: &Receiver<()>) -> Result<(), StartError> {
     let (threads, (sender, started)) = (Threads::new("run"), bounded(1));
+    let machine = args.init.machine.clone();
     threads
         .spawn("setup", move || drop(sender.send(bring_up(&args))))
         .map_err(|error| StartError::Other(format!("cannot start a thread: {error}")))?;
     // Its lock keeps `recover` in another container away from the data of the running server.
-    let _installation = select! {
+    let mut install = select! {
         recv(signal) -> _ => return Ok(()),
         recv(started) -> result => result.map_err(|_| StartError::Other("the setup has crashed".into()))??,
     };
-    while server.exit_status().is_none()
-        && signal.recv_timeout(LOOK) == Err(RecvTimeoutError::Timeout)
-    {}
+    let goes_on = || signal.recv_timeout(LOOK) == Err(RecvTimeoutError::Timeout);
+    let folder = install.folder.clone();
+    while server.exit_status().is_none() && goes_on() {
+        if !loan::is_wanted(&folder) {
+            continue;
+        }
+        drop(install);
+        while loan::is_wanted(&folder) {
+            if !goes_on() {
+                return Ok(());
+            }
+        }
+        install = Installation::of_machine(&machine)?;
+        if server.exit_status().is_some() {
+            // The borrower has started a server of its own, which lacks the settings in the environment.
+            service::stop(&install)?;
+            start_existing(&install)?;
+        }
+    }
     Ok(())
 }
 
@@ -213,6 +238,9 @@ fn set_up(args: &RunArgs, install: Installation) -> Result<(), StartError> {
         (Some(applied), _) if applied == args.flags => {
             say!("Starting the existing chat in {}.", install.folder.display());
             return Ok(());
+        }
+        (None, None) if !args.founders.is_empty() => {
+            founders::set_up(&args.init, &args.founders, install)?
         }
         (None, Some(token)) => {
             drop(install);

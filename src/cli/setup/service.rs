@@ -108,7 +108,7 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
 }
 
 /// The process in `server.pid`, if that is the server of `install`. After a reboot, another program may have its number.
-fn running_pid(install: &Installation) -> Option<Pid> {
+pub(super) fn running_pid(install: &Installation) -> Option<Pid> {
     let pid = fs::read_to_string(install.folder.join("server.pid")).ok()?;
     let ending = format!("server\0--config\0{}\0", install.settings_file().display());
     let command = fs::read(format!("/proc/{}/cmdline", pid.trim())).ok()?;

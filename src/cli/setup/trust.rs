@@ -74,15 +74,20 @@ fn follow_domain(
 }
 
 /// The end of `init`. Without a `plan` it waits for no order, because a start must work while the certificate authority is down.
+/// A machine that `has_moved` waits for the certificate of its new name.
 pub(super) fn establish(
     install: &Installation,
     own: &Servers,
     plan: Option<Plan>,
+    has_moved: bool,
 ) -> Result<(), StartError> {
     if let Some(plan) = plan {
         return order(install, own, Some(plan.domain.clone()), &CertificateRequest::Start(plan));
     }
     let status = await_held(own)?;
+    if has_moved && status.operation.acme.as_ref().is_some_and(|acme| acme.left_to.is_none()) {
+        return order(install, own, None, &CertificateRequest::Retry);
+    }
     if status.operation.acme.is_some() {
         say!("");
         tell(&status);
@@ -98,6 +103,9 @@ pub(super) fn establish(
         #[cfg(feature = "web")]
         if let Err(error) = crate::cli::authority::run(own) {
             warn(&error.to_string());
+        }
+        if install.get("authority-for").is_some() {
+            return Ok(());
         }
         let setting = if compose::is_used() {
             "ROUNDTABLE_AUTHORITY_FOR=10.0.7.0/24 in .env"

@@ -49,6 +49,7 @@ pub(crate) enum Condition {
     DiskFills,
     BackupFailing,
     BackupsEnded,
+    NoBackups,
     PlaceShared,
     UpgradeUnfinished,
     // Settings, and the services that they name.

@@ -10,6 +10,9 @@ use crate::domain::{Cause, NodeId};
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;
 
+/// A server that was heard within this time may be restarting, in milliseconds.
+const RESTART_MS: u64 = 3000;
+
 /// All findings about servers.
 pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = silent(answers, said);
@@ -63,6 +66,7 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
     for (id, views) in &missing {
         let address = &views[0].1.address;
         let heard = views.iter().filter_map(|(_, server)| server.last_heartbeat_ms).min();
+        let may_be_restarting = heard.is_some_and(|ms| ms < RESTART_MS);
         let heard =
             heard.map_or("no heartbeat yet".into(), |ms| format!("last heartbeat {}", ago(ms)));
         let dead = views.iter().filter(|(_, server)| server.state == Liveness::Dead);
@@ -78,6 +82,11 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
                     "{id} ({address}) does not answer, but other servers can reach it: {heard}."
                 ),
                 "It may be suspended, or unreachable from this machine only.",
+            )
+        } else if may_be_restarting {
+            Condition::ServerDead.trouble(
+                format!("{id} ({address}) has just stopped: {heard}."),
+                format!("If {id} is restarting, repeat this command in a few seconds. Otherwise restart {id} with its data folder."),
             )
         } else {
             Condition::ServerDead.trouble(
@@ -212,7 +221,7 @@ fn alone(status: &ClusterStatus) -> Option<NamedFinding> {
 
 fn unhealthy(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let refused =
-        views(said, |server| server.healthy == Some(false) && server.state != Liveness::Dead);
+        views(said, |server| server.healthy == Some(false) && server.state == Liveness::Alive);
     let finding = |(id, by): (&NodeId, Vec<(&NodeId, _)>)| {
         Condition::PortClosed.note(
             format!(

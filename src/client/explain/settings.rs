@@ -8,6 +8,25 @@ use crate::domain::content::ClusterStatus;
 use crate::domain::content::mail::MailStatus;
 use crate::domain::content::settings::{RETENTION, Report, Source, is_of_logins};
 
+/// What `explain` and `init` say about a chat without backups.
+pub(crate) const NO_BACKUPS: &str =
+    "This chat has no backups, so it is lost with its servers' disks.";
+pub(crate) const HOW_TO_BACK_UP: &str =
+    "Give them a place: roundtable settings set backup-to PLACE";
+
+/// Whether the chat is more than a demonstration for guests on one machine.
+fn is_in_use(status: &ClusterStatus) -> bool {
+    let is_local = |address: &str| address.starts_with("127.") || address.starts_with("localhost:");
+    status.limits.get("accounts").is_some_and(|accounts| accounts.now > 0)
+        || status.servers.iter().any(|server| !is_local(&server.address))
+}
+
+/// Whether no server has a backup location, and the operator has not chosen that.
+fn lacks_backups(reports: &BTreeMap<&NodeId, &Report>) -> bool {
+    let mut rows = reports.values().flat_map(|report| &report.rows);
+    !reports.is_empty() && !rows.any(|row| row.name == "backup-to")
+}
+
 /// Only an operator is told the settings, and only by a server of version 0.5 or later.
 pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let told = said.iter().filter_map(|it| Some((&it.node, it.operation.settings.as_ref()?)));
@@ -44,6 +63,8 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
             "This chat had automatic backups, and makes none now.".into(),
             "Give them a place: roundtable settings set backup-to PLACE. To go on without backups, give none as the place.",
         ));
+    } else if said.iter().any(|status| is_in_use(status)) && lacks_backups(&reports) {
+        findings.push(Condition::NoBackups.note(NO_BACKUPS.into(), HOW_TO_BACK_UP));
     }
     findings
 }

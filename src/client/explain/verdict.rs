@@ -8,6 +8,9 @@ use crate::domain::content::sites::Standing;
 use crate::domain::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
 use crate::domain::{ClusterId, NodeId};
 
+/// A server with an empty data folder cannot know that it once had a chat.
+pub(crate) const RECOVER_FROM_BACKUPS: &str = "If a chat has run here, and no server has its data folder any more, restore its backups: roundtable recover (add the --dir of init or join, if there was one)";
+
 /// No server answered.
 pub(super) fn nobody_answers(answers: &[ServerAnswer]) -> NamedFinding {
     let failed = answers.iter().filter_map(|answer| {
@@ -75,8 +78,8 @@ pub(super) fn of_one_order(said: &[&ClusterStatus]) -> NamedFinding {
     let Some(founded) = founded else {
         let waits_for = said.iter().find_map(|status| status.order.as_ref()?.waits_for.clone());
         let why = waits_for.unwrap_or_else(|| "the cluster is not founded".into());
-        return Condition::NotFounded
-            .trouble(format!("Nobody can write yet: {why}."), "Start the missing servers.");
+        let remedy = format!("Start the missing servers. {RECOVER_FROM_BACKUPS}");
+        return Condition::NotFounded.trouble(format!("Nobody can write yet: {why}."), remedy);
     };
     // The server with the latest term knows the current leader.
     let newest = said.iter().filter(|status| status.leader.is_some()).max_by_key(|s| s.term);
@@ -198,7 +201,7 @@ fn most_have_lost_their_logs(
         )
     });
     Condition::NoMajority
-        .trouble(what, recover.unwrap_or_else(|| "Put the data folders of the others back.".into()))
+        .trouble(what, recover.unwrap_or_else(|| format!("Start the servers that have the log, or put the data folders back. {RECOVER_FROM_BACKUPS}")))
 }
 
 /// Continues a sentence. `node` has the best log of the lost cluster `cluster_id`.
@@ -213,7 +216,10 @@ fn how_to_recover(node: &NodeId, cluster_id: ClusterId) -> String {
 /// entries that were never committed.
 fn best<'a>(said: &[&'a ClusterStatus]) -> Option<(&'a NodeId, &'a ClusterId)> {
     let log_end = |order: &OrderStatus| (order.last_term, order.last);
-    let best = said.iter().max_by_key(|status| status.order.as_ref().map(log_end))?;
+    let with_log = said.iter().filter(|status| {
+        status.order.as_ref().is_none_or(|order| !order.wiped.contains(&status.node))
+    });
+    let best = with_log.max_by_key(|status| status.order.as_ref().map(log_end))?;
     Some((&best.node, best.cluster_id.as_ref()?))
 }
 
@@ -247,6 +253,8 @@ fn nobody_writes(
             "{remedy} If their disks are lost for good, {}",
             how_to_recover(node, *cluster_id)
         );
+    } else {
+        remedy = format!("{remedy} {RECOVER_FROM_BACKUPS}");
     }
     let what = format!(
         "Nobody can write: there is no majority. {voters_here}, {majority} are needed; missing: {}.",

@@ -9,7 +9,9 @@ use crate::client::event::ClientEvent;
 use crate::client::status_query::CANNOT_RESTRICT;
 use crate::domain::content::{ErrorContent, HistoryStart, Joined, Position, Welcome};
 use crate::domain::ids::partner;
-use crate::domain::{Kind, Message};
+use crate::domain::input::address::TypedAddress;
+use crate::domain::refusal::ErrorReply;
+use crate::domain::{Cause, Kind, Message};
 
 impl Session {
     /// Handles one message of the server. Unknown messages are ignored: a server of a later version may send them.
@@ -210,6 +212,9 @@ impl Session {
             retry_after_s: None,
         });
         self.pause = error.retry_after_s.map(Duration::from_secs);
+        if let Some(address) = msg.content.parse().ok().and_then(|reply| successor_in(&reply)) {
+            self.addresses.learn([address.as_str()]);
+        }
         let request = self.requests.remove(&msg.message_id);
         match (error.code.as_str(), request) {
             ("BEHIND", Some(Request::Join(room, _))) => self.on_behind(&room, &error),
@@ -315,6 +320,12 @@ impl Session {
         step.events.insert(0, refused(&id, error));
         step
     }
+}
+
+/// The address of the chat that has taken over from the refusing server's, if that is the cause.
+fn successor_in(reply: &ErrorReply) -> Option<String> {
+    let url = reply.site_url.as_deref().filter(|_| reply.cause() == Cause::Superseded)?;
+    TypedAddress::parse(url).ok()?.with_port(Some(443)).ok()
 }
 
 fn refused(message_id: &str, error: ErrorContent) -> ClientEvent {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::ancestry::{Ancestry, Successor};
 use crate::domain::{Address, Cause, ClusterId, Index};
 
 /// See the module. Servers before version 0.4 send none of it.
@@ -60,6 +61,11 @@ pub(crate) struct Operation {
     /// Only for an operator, and only at the server whose data folder was restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) original: Option<Original>,
+    #[serde(default, skip_serializing_if = "Ancestry::is_empty")]
+    pub(crate) ancestry: Ancestry,
+    /// The chat that has taken over from this one. This server then takes no clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) successor: Option<Box<Successor>>,
     /// The address of a server of the original that runs again, and dials this server as its member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) returned_original: Option<Address>,

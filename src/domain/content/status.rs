@@ -110,6 +110,19 @@ impl ClusterStatus {
         Some((Cause::received(self.wait_cause, sentence), sentence))
     }
 
+    /// Whether this server has lost its disk, or has not received the log yet.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn lacks_log(&self) -> bool {
+        // The first entry has only the members.
+        self.order.as_ref().is_some_and(|order| order.last <= 1 || order.wiped.contains(&self.node))
+    }
+
+    /// Whether this server could help its chat to take messages.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn can_serve_chat(&self) -> bool {
+        self.operation.successor.is_none() && !self.lacks_log()
+    }
+
     /// The addresses of the servers, then those of members that have been down since the answering server started.
     pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
         self.servers.iter().map(|server| &server.address).chain(&self.operation.unmet_members)

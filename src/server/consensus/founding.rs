@@ -23,6 +23,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use crate::domain::content::ancestry::Lineage;
 use crate::domain::content::machines::Machines;
 use crate::domain::content::{Join, Member, Members, MembersContent};
 use crate::domain::{Address, Kind, Message, NodeId};
@@ -57,6 +58,8 @@ pub struct MembershipManager {
     founding: Option<MembersContent>,
     /// What this server has journalled about the present members.
     machines: Machines,
+    /// What this server has journalled about the relatives of its chat.
+    lineage: Lineage,
     /// The record of a proposal that is not on disk yet.
     unsynced: Option<LogIndex>,
     /// The servers that have this server's proposal on disk.
@@ -79,6 +82,7 @@ impl MembershipManager {
             links: BTreeSet::new(),
             founding: None,
             machines: Machines::default(),
+            lineage: Lineage::default(),
             unsynced: None,
             taken_by: BTreeSet::new(),
             join_at: None,
@@ -132,6 +136,18 @@ impl MembershipManager {
         }
     }
 
+    pub(crate) fn recorded_lineage(&self) -> &Lineage {
+        &self.lineage
+    }
+
+    /// Journals `lineage`, unless it is empty or the journal has it.
+    pub(crate) fn record_lineage(&mut self, lineage: &Lineage, step: &Step) {
+        if !lineage.is_empty() && *lineage != self.lineage {
+            step.log.append(&lineage.to_record());
+            self.lineage.clone_from(lineage);
+        }
+    }
+
     /// Stores the address and disk of `id`.
     pub fn add_peer(&mut self, id: &NodeId, member: Member) {
         if *id != self.node_id {
@@ -157,6 +173,8 @@ impl MembershipManager {
         }
         if let Some(machines) = Machines::of_record(record) {
             self.machines = machines;
+        } else if let Some(lineage) = Lineage::of_record(record) {
+            self.lineage = lineage;
         } else if let Ok(content) = record.content.parse()
             && !matches!(content, MembersContent::Taken { .. } | MembersContent::Disks { .. })
         {
@@ -172,7 +190,7 @@ impl MembershipManager {
     }
 
     /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, the
-    /// notes about disks, and the machines.
+    /// notes about disks, the machines, and the lineage.
     pub fn write_again(&mut self, step: &Step) {
         self.disks.write(step);
         if self.founding.is_some() {
@@ -180,6 +198,9 @@ impl MembershipManager {
         }
         if self.machines != Machines::default() {
             step.log.append(&self.machines.to_record());
+        }
+        if !self.lineage.is_empty() {
+            step.log.append(&self.lineage.to_record());
         }
     }
 

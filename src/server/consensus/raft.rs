@@ -402,6 +402,12 @@ impl RaftNode {
         term == self.current_term
     }
 
+    /// Makes this server a follower without a leader. It stays one while it gets no tick and no message.
+    pub(in crate::server) fn retire(&mut self, now: Instant) {
+        self.become_follower(now);
+        self.leader.lose();
+    }
+
     fn become_follower(&mut self, now: Instant) {
         if let Role::Leader(_) = std::mem::replace(&mut self.role, Role::Follower) {
             self.leader.forget();

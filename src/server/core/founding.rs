@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use crate::domain::content::ancestry::Lineage;
 use crate::domain::content::operation::Original;
 use crate::domain::content::{ClusterIds, Hello};
 use crate::domain::{Address, ClusterId, Kind, Message, RequestError};
@@ -45,6 +46,8 @@ pub(crate) struct Cluster {
     fixed_id: Option<ClusterId>,
     /// The cluster from which this one was restored, if the restore used this server's data folder.
     pub(crate) original: Option<Original>,
+    /// The ancestors of the cluster, and its successor.
+    pub(crate) lineage: Lineage,
     /// The address of the original's server that has dialled this server last, and when.
     original_heard: Option<(Address, Instant)>,
     /// The recorded addresses of the members that this server has not met since its start.
@@ -62,6 +65,7 @@ impl Cluster {
             ids: BTreeSet::new(),
             fixed_id: None,
             original: None,
+            lineage: Lineage::default(),
             original_heard: None,
             unmet_members: BTreeSet::new(),
             dials,
@@ -69,10 +73,12 @@ impl Cluster {
         }
     }
 
-    /// Notes the sender of a refused `hello`, if it belongs to the cluster from which this one was restored.
+    /// Notes the sender of a refused `hello`, if it belongs to a cluster from which this one was restored, or has taken over.
     pub(crate) fn note_refused(&mut self, hello: &Hello, now: Instant) {
-        if self.original.as_ref().is_some_and(|original| hello.cluster_id == Some(original.cluster))
-        {
+        let Some(id) = hello.cluster_id else { return };
+        let ancestry = &self.lineage.ancestry;
+        let is_original = self.original.as_ref().is_some_and(|original| original.cluster == id);
+        if is_original || ancestry.ancestor(id).is_some() || ancestry.turn_against(id) > 0 {
             self.original_heard = Some((hello.address.clone(), now));
         }
     }

@@ -60,6 +60,7 @@ pub(crate) mod replays;
 mod request;
 pub(crate) mod sessions;
 pub(crate) mod status;
+mod succession;
 pub mod time_sync;
 pub(crate) mod users;
 pub mod watchers;

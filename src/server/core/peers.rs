@@ -25,6 +25,7 @@ use crate::domain::message::kind::Forwarded;
 use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::core::lifecycle::Stop;
+use crate::server::core::succession::FullHello;
 use crate::server::core::{Core, Request};
 use crate::server::settings::Admission;
 use crate::server::step::Step;
@@ -69,6 +70,7 @@ impl Core {
             dialled: dialled.map(String::from),
             refuses_guests: self.config.admission != Admission::Everyone,
         };
+        let hello = FullHello { hello, introduced: self.introduced() };
         Message::of(Kind::Hello, self.server_id.as_str()).with_content(&hello)
     }
 

@@ -85,12 +85,14 @@ fn own_cluster(servers: &Servers) -> Result<(Servers, Vec<ClusterStatus>), Start
     Ok(answering(servers.status()?.cluster_id, servers.addresses.clone(), servers))
 }
 
-/// A sentence about `what`, if a server of `cluster` answers.
+/// A sentence about `what`, if a server of `cluster` answers that could serve.
+#[cfg(feature = "replicated-log")]
 fn still_answers(
     what: &str,
     (cluster, addresses): (ClusterId, Vec<String>),
     own: &Servers,
 ) -> Option<String> {
-    let (running, _) = answering(Some(cluster), addresses, own);
-    Some(format!("{what} still runs, and answers at {}", running.addresses.first()?))
+    let (running, statuses) = answering(Some(cluster), addresses, own);
+    let at = statuses.iter().position(ClusterStatus::can_serve_chat)?;
+    Some(format!("{what} still runs, and answers at {}", running.addresses[at]))
 }

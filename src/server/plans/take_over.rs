@@ -1,6 +1,6 @@
 //! The plan of `backups take-over`, and the evidence that the original chat is gone.
 //!
-//! The original counts as gone if none of its servers answers, and it has made no backup since the restore.
+//! The original counts as gone if none of its servers answers that could serve, and it has made no backup since the restore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,7 +40,9 @@ pub(super) fn sign_of_life(
     for status in &statuses {
         let dead = status.servers.iter().filter(|server| server.state != Liveness::Alive);
         let absent = dead.map(|server| &server.address).chain(&status.operation.unmet_members);
-        addresses.extend(absent.map(ToString::to_string));
+        let of_successor = status.operation.successor.iter().flat_map(|new| &new.addresses);
+        let others = absent.chain(of_successor).chain(&status.operation.returned_original);
+        addresses.extend(others.map(ToString::to_string));
     }
     let other = chat.or(original.map(|original| original.cluster));
     let other = other.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
@@ -70,7 +72,8 @@ fn list_backups(
     let has_leader = statuses.iter().any(|status| status.leader.is_some());
     let mut times = BTreeSet::new();
     for (at, status) in statuses.iter().enumerate() {
-        let is_cut_off = has_leader && status.leader.is_none();
+        let is_cut_off =
+            status.leader.is_none() && (has_leader || status.operation.successor.is_some());
         if !is_cut_off
             && status.operation.version.as_deref().map(Release::of) >= Some(MIGRATE_SINCE)
             && let SettingsAnswer::Checked(checked) = servers.ask_settings(Some(at), &request)?
@@ -95,6 +98,10 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
         return Ok(Plan::blocked(format!("this chat has nothing to take over from {name}")));
     }
     plan.lose(format!("This chat takes over from {name}: {}.", taken.join("; ")));
+    if is_successor(chat, &statuses) {
+        plan.lose(format!("This chat lacks all that people have written in {name}, whose servers stop serving when they meet this chat."));
+        return Ok(Plan { asks: Asks::Always, ..plan });
+    }
     let Some(original) = find_original(chat, &statuses) else {
         plan.lose(format!(
             "No server knows the addresses of {name}, so check yourself that it is gone."
@@ -107,6 +114,12 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
         plan.lose(format!("Since the restore, {name} has made {}. It may still run, and this chat lacks its later messages.", counted(newer, "backup")));
     }
     Ok(plan)
+}
+
+/// Whether `chat` has taken over from the chat with these `statuses`.
+fn is_successor(chat: Option<ClusterId>, statuses: &[ClusterStatus]) -> bool {
+    let mut successors = statuses.iter().flat_map(|status| &status.operation.successor);
+    successors.any(|successor| Some(successor.cluster) == chat)
 }
 
 /// What would pass from `chat` to the chat with these `statuses`.
@@ -124,6 +137,10 @@ fn parts_taken(
     let orders = chat.is_some()
         && operations
             .any(|operation| operation.acme.as_ref().is_some_and(|acme| acme.left_to == chat));
+    let is_unreplaced_ancestor = statuses.iter().any(|status| {
+        let ancestry = &status.operation.ancestry;
+        chat.is_some_and(|id| ancestry.ancestor(id).is_some() && ancestry.turn_against(id) == 0)
+    });
     let parts = [
         (backups > 0, format!("{}, which it deletes later", counted(backups as u64, "backup"))),
         (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
@@ -134,6 +151,7 @@ fn parts_taken(
         (orders, "the orders of certificates".into()),
         (waiting.contains_key("smtp-server"), "sending mail".into()),
         (waiting.contains_key("push"), "sending push notifications".into()),
+        (is_unreplaced_ancestor || is_successor(chat, statuses), "its clients".into()),
     ];
     parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
 }

@@ -123,7 +123,12 @@ impl Engine for LogEngine {
         let is_late = is_late(msg, step.wall_ms);
         let step = &self.clocks.corrected(step);
         let peer = PeerMessage { step, ..peer };
+        let is_about_server = matches!(
+            msg.kind(),
+            Kind::Hello | Kind::Heartbeat | Kind::Error | Kind::Discovery | Kind::Settings
+        );
         match msg.kind() {
+            _ if !is_about_server && core.successor().is_some() => Ok(true),
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
             Kind::RequestVote | Kind::Election if !core.may_elect(step) => Ok(true),
@@ -344,8 +349,12 @@ impl Engine for LogEngine {
 
     fn describe(&self, core: &Core, status: &mut ClusterStatus) {
         status.storage = Some(Overview(&self.storage).storage_status());
-        let waits_for = self.waits_for();
-        let cause = self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause);
+        let (cause, waits_for) = match core.successor() {
+            Some(successor) => (Cause::Superseded, Some(successor.reason())),
+            None => {
+                (self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause), self.waits_for())
+            }
+        };
         status.wait_cause = waits_for.is_some().then_some(cause);
         status.order = Some(OrderStatus { waits_for, ..self.log.status() });
         let reader = self.storage.now.rules.oldest_reader();

@@ -9,6 +9,7 @@
 //! The last entries of a log may not be committed. They count here, as they do after `--recover`.
 
 use crate::domain::content::MembersContent;
+use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{
     ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
 };
@@ -19,6 +20,10 @@ use crate::server::settings::RaftTiming;
 use crate::storage::backup::NeededFiles;
 use crate::storage::snapshot::Snapshot;
 use crate::storage::{Reader, Stored};
+
+mod notes;
+
+use notes::Notes;
 
 /// Which entries of a log are wanted. The default is all of them.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +40,7 @@ pub struct Replay {
     /// `None` in the design `ring`.
     node: Option<RaftNode>,
     disks: Disks,
+    notes: Notes,
     /// Why the last snapshot cannot be read.
     fault: Option<String>,
 }
@@ -43,7 +49,8 @@ impl Reader for Replay {
     fn new(node_id: &NodeId, _: &ClusterName, design: &str) -> Self {
         let (incarnation, rng) = (Incarnation::new(node_id, 1, 0), fastrand::Rng::with_seed(0));
         let node = RaftNode::new(node_id.clone(), incarnation, "", rng, RaftTiming::default());
-        Self { node: (design != "ring").then_some(node), disks: Disks::default(), fault: None }
+        let node = (design != "ring").then_some(node);
+        Self { node, disks: Disks::default(), notes: Notes::default(), fault: None }
     }
 
     fn snapshot(&mut self, snapshot: Snapshot) {
@@ -54,6 +61,7 @@ impl Reader for Replay {
     fn record(&mut self, record: Message) {
         if let Some(node) = &mut self.node {
             self.disks.recover(&record);
+            self.notes.take(&record);
             node.recover(record);
         }
     }
@@ -66,6 +74,19 @@ impl Reader for Replay {
     }
 }
 
+impl Replay {
+    /// `None` if the folder belongs to no chat.
+    pub(crate) fn rank(&self) -> Option<CopyRank> {
+        self.notes.rank(self.node.as_ref()?)
+    }
+
+    /// The addresses of the voters and learners.
+    #[cfg(feature = "tls")]
+    pub(crate) fn member_addresses(&self) -> Vec<String> {
+        self.node.iter().flat_map(|node| self.notes.member_addresses(node)).collect()
+    }
+}
+
 /// Checks all that a restore needs: the [`Replay`], and the [hash chain](check_chain).
 #[derive(Debug)]
 pub struct Restorable {
@@ -73,6 +94,14 @@ pub struct Restorable {
     /// `None` in the design `ring`.
     stored: Option<Stored>,
     files: NeededFiles,
+}
+
+impl Restorable {
+    /// See [`Replay::rank`].
+    #[cfg(feature = "web")]
+    pub(crate) fn rank(&self) -> Option<CopyRank> {
+        self.replay.rank()
+    }
 }
 
 impl Reader for Restorable {
@@ -194,8 +223,8 @@ pub struct OfflineLog {
     /// The state in the snapshot.
     state: ReplicatedStorage,
     entries: Vec<Entry>,
-    /// The term of the last entry in the folder.
-    last_term: u64,
+    /// That of the whole folder.
+    rank: Option<CopyRank>,
 }
 
 impl OfflineLog {
@@ -230,6 +259,7 @@ impl OfflineLog {
         }
         stored.records.iter().for_each(|record| replay.record(record.clone()));
         replay.finish()?;
+        let rank = replay.rank();
         let node = replay
             .node
             .ok_or("the design ring has no accounts, and its backup is restored by copying it")?;
@@ -238,8 +268,7 @@ impl OfflineLog {
             let next = state.applied() + 1 + entries.len() as Index;
             let part = node.log().between(next, node.last(), usize::MAX);
             if part.is_empty() {
-                let last_term = node.log().last_term().map_or(0, |term| term.counter);
-                return Ok(Self { snapshot: snapshot.cloned(), state, entries, last_term });
+                return Ok(Self { snapshot: snapshot.cloned(), state, entries, rank });
             }
             entries.extend(part);
         }
@@ -263,9 +292,8 @@ impl OfflineLog {
         Ok(self)
     }
 
-    #[cfg_attr(not(feature = "tls"), allow(dead_code))]
-    pub(crate) fn last_term(&self) -> u64 {
-        self.last_term
+    pub(crate) fn rank(&self) -> Option<&CopyRank> {
+        self.rank.as_ref()
     }
 
     /// The index of the last entry.

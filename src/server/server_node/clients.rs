@@ -45,6 +45,9 @@ impl ServerNode {
         }
         let (msg, user) =
             by_address.as_ref().map_or((msg, &msg.sender_id), |(msg, user)| (msg, user));
+        if let Some(refusal) = self.core.refusal_for_successor(&msg.message_id) {
+            return Err(refusal.into());
+        }
         if self.core.lifecycle.is_draining {
             return Err(RequestError::ServerStopping.into());
         }

@@ -71,7 +71,7 @@ impl ServerNode {
         ) = &mut done
             && self.leader_id().is_none()
         {
-            let waits_for = self.engine.waits_for().map(|text| format!(": {text}"));
+            let waits_for = self.waits_for().map(|text| format!(": {text}"));
             reason.push_str(&waits_for.unwrap_or_else(|| ", and no leader is elected".into()));
         }
         let flow = self.core.finish_request(conn, done, step);
@@ -91,6 +91,8 @@ impl ServerNode {
         match msg.kind() {
             Kind::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
             Kind::Hello => self.handle_hello(request)?,
+            // A server of another chat sends this before it refuses a HELLO.
+            Kind::Members if trusted && self.core.hear_introduction(msg, request.step) => {}
             Kind::ClientJoin => return self.handle_client_join(request),
             Kind::Status => match (msg.content.parse(), msg.content.parse()) {
                 (Ok(order), _) => self.answer_order(request, order)?,

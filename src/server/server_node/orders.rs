@@ -1,9 +1,9 @@
 //! Takes an operator's requests for the threads that work outside the log: an [`Order`], or the question for a plan.
 
 use super::ServerNode;
-#[cfg(feature = "replicated-log")]
-use crate::domain::content::operation::Task;
 use crate::domain::content::operation::{Order, Ordered};
+#[cfg(feature = "replicated-log")]
+use crate::domain::content::operation::{Progress, Task};
 use crate::domain::content::plan::{Intent, PlanAnswer};
 use crate::error::RequestError;
 use crate::server::core::planning::PlanJob;
@@ -12,15 +12,42 @@ use crate::server::core::{Handled, Request};
 impl ServerNode {
     pub(super) fn answer_order(&mut self, request: Request, order: Order) -> Handled {
         self.must_be_operator(request)?;
-        #[cfg(feature = "replicated-log")]
-        if let Task::TakeOver { from } = order.task
-            && !self.core.jobs.knows(&order)
-        {
-            self.core.must_displace_nothing(request, Intent::TakeOver { from })?;
-        }
-        let progress = self.core.jobs.submit(order, &self.core.settings.stores);
+        let progress = match order.task {
+            #[cfg(feature = "replicated-log")]
+            Task::TakeOver { from } => self.take_over(request, order, from)?,
+            _ => self.core.jobs.submit(order, &self.core.settings.stores),
+        };
         request.reply(&self.core, &Ordered::new(progress));
         Ok(())
+    }
+
+    /// The chat takes the place of a relative at once. A worker then takes over the bucket and the backups.
+    #[cfg(feature = "replicated-log")]
+    fn take_over(
+        &mut self,
+        request: Request,
+        order: Order,
+        from: Option<crate::domain::ClusterId>,
+    ) -> Handled<Progress> {
+        let core = &mut self.core;
+        if !core.jobs.knows(&order) {
+            core.must_displace_nothing(request, Intent::TakeOver { from })?;
+        }
+        let progress = core.jobs.submit(order, &core.settings.stores);
+        let Some(from) = from else { return Ok(progress) };
+        let ancestry = &core.cluster.lineage.ancestry;
+        let is_relative = ancestry.ancestor(from).is_some()
+            || ancestry.turn_against(from) > 0
+            || core.successor().is_some_and(|successor| successor.cluster == from);
+        if is_relative || matches!(progress, Progress::Done(_)) {
+            core.change_lineage(request.step, |lineage| lineage.take_over(from));
+        }
+        Ok(match progress {
+            Progress::Skipped(_) if is_relative => {
+                Progress::Done(format!("this chat has taken the place of {from}"))
+            }
+            other => other,
+        })
     }
 
     pub(super) fn answer_plan(&mut self, request: Request, intent: Intent) -> Handled {

@@ -27,13 +27,18 @@ impl ServerNode {
             self.core.met_oneself(conn, dialled, &hello, step);
             return Ok(());
         }
-        if self.core.is_too_early(&hello, dialled.as_deref()) {
-            self.core.close(conn, "this server does not know its cluster yet", step);
+        // A new server must not join a chat that has a successor.
+        let would_join_old_chat = hello.cluster_id.is_none() && self.core.successor().is_some();
+        if would_join_old_chat || self.core.is_too_early(&hello, dialled.as_deref()) {
+            self.core.close(conn, "one of the two servers does not know its cluster yet", step);
             return Ok(());
         }
-        self.core
-            .check_cluster_id(&hello, dialled.as_deref())
-            .inspect_err(|_| self.core.cluster.note_refused(&hello, step.now))?;
+        if let Err(refusal) = self.core.check_cluster_id(&hello, dialled.as_deref()) {
+            self.core.hear_introduction(msg, step);
+            self.core.introduce_chat(conn, &hello.version, step);
+            self.core.cluster.note_refused(&hello, step.now);
+            return Err(refusal);
+        }
         if self.core.is_twin(&hello, step.now) {
             self.core.close(conn, "an earlier start of this server still runs", step);
             return Ok(());
@@ -64,6 +69,7 @@ impl ServerNode {
             return Ok(());
         }
         self.engine.on_event(&mut self.core, CoreEvent::ClusterKnown(hello.cluster_ids()), step);
+        self.core.hear_introduction(msg, step);
         if dialled.is_none() {
             self.core.answer_hello(conn, step);
         }
@@ -100,6 +106,10 @@ impl ServerNode {
             conn.role = Role::Peer(node_id.clone());
         }
         step.cm.bind_peer(conn, &node_id);
+        if let Some(failover) = &mut self.core.failover {
+            // The last check may be from before the server's restart.
+            failover.checked(&node_id, &hello.address, true);
+        }
         self.core.failure_detector.heard_server(&node_id, step.now);
         log::info!("connected to {node_id} at {} (version {})", hello.address, hello.version);
         self.core.introduce(&node_id, step);
@@ -143,7 +153,8 @@ impl ServerNode {
         if !has_valid_names(msg) {
             return Err(invalid(msg, "it has an invalid user or room name"));
         }
-        if self.engine.peer_message(&mut self.core, peer)? {
+        let is_introduction = msg.kind() == Kind::Members && self.core.hear_introduction(msg, step);
+        if is_introduction || self.engine.peer_message(&mut self.core, peer)? {
             return Ok(());
         }
         match msg.kind() {

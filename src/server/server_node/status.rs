@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use crate::client::explain::own_findings;
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::ancestry::Successor;
 use crate::domain::content::login::RefusedSignOn;
 use crate::domain::content::operation::Operation;
 use crate::domain::content::{ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus};
@@ -236,6 +237,8 @@ impl ServerNode {
             chat_url: settings.chat_url.clone(),
             has_proxy: settings.has_proxy,
             original: cluster.original.clone(),
+            ancestry: cluster.lineage.ancestry.clone(),
+            successor: self.core.successor().cloned().map(Box::new),
             returned_original: cluster.returned_original(step.now),
             unmet_members: cluster.unmet_members.clone(),
             ..jobs.status()
@@ -251,15 +254,20 @@ impl ServerNode {
         limits.into_iter().map(|(name, limit)| (name.into(), told(limit))).collect()
     }
 
+    /// Why this server has no leader, if it knows.
+    pub(super) fn waits_for(&self) -> Option<String> {
+        self.core.successor().map(Successor::reason).or_else(|| self.engine.waits_for())
+    }
+
     /// Why a client would have to wait here. `None` if it would not. Load balancers and container probes use this.
     pub(in crate::server) fn takes_no_clients(&self, step: &Step) -> Option<String> {
         if let Some(fault) = step.log.fault() {
             return Some(format!("its log cannot be written: {fault}"));
         }
-        match self.leader_id() {
+        match self.leader_id().filter(|_| self.core.successor().is_none()) {
             Some(_) if self.core.is_ready() => None,
             Some(_) => Some("it is starting".into()),
-            None => Some(self.engine.waits_for().unwrap_or_else(|| "no leader is elected".into())),
+            None => Some(self.waits_for().unwrap_or_else(|| "no leader is elected".into())),
         }
     }
 

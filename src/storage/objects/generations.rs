@@ -4,7 +4,7 @@
 //!   backups/CLUSTER/data/GENERATION/log/00000001.jsonl.0     a verified copy of a data folder, in pieces
 //!   backups/CLUSTER/files/33-5be0…                           the shared files, once for all generations
 //!   backups/CLUSTER/done/GENERATION                          the manifest. It is written last, and removed first
-//!   backups/CLUSTER/replaces/OTHER_TIME                      the operator has said that the cluster OTHER is gone
+//!   backups/CLUSTER/replaces/OTHER_TIME                      the operator has given up the cluster OTHER, and the generations in this list
 //! ```
 //!
 //! A cluster changes only what is below its own id, or below one that it replaces. So an empty cluster that starts after a disaster, or a
@@ -31,6 +31,7 @@ use crate::storage::uploads::{FileId, Uploads};
 pub(crate) mod chats;
 mod cipher;
 mod manifest;
+pub(crate) mod order;
 pub(crate) mod survey;
 
 use cipher::{Chunks, encrypted_size, plain_size};
@@ -48,7 +49,7 @@ pub(crate) const SERVERS: &str = "servers.json";
 const MANIFEST_BYTES_MAX: u64 = 256 << 20;
 const TIME: &str = "%Y-%m-%dT%H-%M-%SZ";
 
-/// One backup. Generations are ordered by time, which is also how people name them.
+/// One backup. People name it by its time, and `Ord` sorts by that name. A clock can be wrong, so only [`order`] says which is later.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Generation {
     time: Timestamp,

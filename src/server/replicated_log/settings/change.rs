@@ -127,6 +127,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if let Some(original) = taken_over_by(&asked, engine, core) {
         core.must_displace_nothing(request, Intent::TakeOver { from: Some(original) })?;
+        // The first backup follows these settings at once, and must know of the take-over.
+        core.change_lineage(step, |lineage| lineage.take_over(original));
     }
     let entry =
         SettingsEntry { version: asked.version.unwrap_or(checked.version), choices: chosen };

@@ -1,8 +1,9 @@
-//! Keeps the record of the [`Machines`] current, and dials the members that a restarted server has not met yet.
+//! Keeps the records of the [`Machines`] and of the lineage current, and dials the members that a restarted server has not met yet.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use crate::domain::content::ancestry::LogEnd;
 use crate::domain::content::machines::Machines;
 use crate::domain::content::settings::Values;
 use crate::domain::{Address, NodeId};
@@ -49,8 +50,26 @@ impl MachineKeeper {
     }
 }
 
+/// Journals the lineage, and dials the members. If the log has just got a new cluster id, the former cluster's log had `recovered_end`.
+pub(super) fn follow_cluster(
+    log: &mut LogReplica,
+    core: &mut Core,
+    recovered_end: LogEnd,
+    step: &Step,
+) {
+    seek_members(log, core, step.now);
+    let Some(id) = log.cluster_id() else { return };
+    let (lineage, recorded) = (&mut core.cluster.lineage, log.membership.recorded_lineage());
+    lineage.belong_to(id, recovered_end);
+    // Like the record of the machines, other news waits until a leader has admitted the folder.
+    let is_urgent = core.config.recover.is_some() || lineage.successor() != recorded.successor();
+    if (is_urgent || log.leader().is_some()) && step.log.takes_more() {
+        log.membership.record_lineage(lineage, step);
+    }
+}
+
 /// Dials the [`unmet_members`]. The core dials the other servers.
-pub(super) fn seek_members(log: &LogReplica, core: &mut Core, now: Instant) {
+fn seek_members(log: &LogReplica, core: &mut Core, now: Instant) {
     let sought = unmet_members(log, core);
     for address in core.cluster.unmet_members.difference(&sought) {
         if core.servers.values().all(|server| server.address != *address) {

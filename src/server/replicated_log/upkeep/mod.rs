@@ -5,7 +5,7 @@
 //! | [`compaction`], [`recovery`] | makes snapshots, and loads them |
 //! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
 //! | [`timers`] | sends reminders and later messages |
-//! | [`machines`] | records the members' addresses, and dials them after a restart |
+//! | [`machines`] | records the members' addresses and the chat's lineage, and dials the members after a restart |
 //! | [`clocks`], [`copies`] | what the heartbeats of others reveal: a wrong clock, a changed log |
 
 use std::time::{Duration, Instant};
@@ -114,14 +114,19 @@ impl LogEngine {
         self.clocks.watch(&self.storage, &core.time_sync, step);
         let step = &self.clocks.corrected(step);
         settings::follow(self, core, step);
+        if core.successor().is_some() {
+            self.log.retire(step.now);
+            return machines::follow_cluster(&mut self.log, core, (0, 0), step);
+        }
         count_founders(&mut self.log, core, step);
         note_signs_of_life(&mut self.log, core, step);
         check_ready(&self.storage, &self.log, core, step);
         part_when_removed(&self.log, core, step);
         forget_removed(&self.log, core);
+        // In the tick, `--recover` founds a new cluster, and removes the members of the former one.
+        let recovered_end = self.log.log_end();
         self.log.tick(step);
-        // After the tick, in which `--recover` removes the members of the former cluster.
-        machines::seek_members(&self.log, core, step.now);
+        machines::follow_cluster(&mut self.log, core, recovered_end, step);
         self.upkeep.machines.record(&mut self.log, &self.services.settings, core, step);
         let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
         if has_no_disk && self.log.state() == ServerState::Leader {
@@ -231,7 +236,7 @@ pub(crate) fn note_cluster(log: &LogReplica, core: &mut Core) {
 /// Accepts clients once this server can serve them.
 fn check_ready(storage: &ReplicatedStorage, log: &LogReplica, core: &mut Core, step: &Step) {
     // Clients are told the log time, so it must be known first.
-    let can_serve = storage.log_time_ms() > 0 && !log.is_removed();
+    let can_serve = storage.log_time_ms() > 0 && !log.is_removed() && core.successor().is_none();
     let mut others = log.voters().into_iter().filter(|id| *id != core.server_id);
     let is_alone = others.next().is_none() && core.servers.is_empty();
     let leader = log.leader().or_else(|| log.reads_alone().then(|| core.server_id.clone()));

@@ -29,6 +29,11 @@ impl Recovery for LogEngine {
         core.lifecycle.log_at_start =
             Some((self.log.membership.disks.at_start, self.log.log_end()));
         note_cluster(&self.log, core);
+        core.cluster.lineage.clone_from(self.log.membership.recorded_lineage());
+        if let Some(id) = self.log.cluster_id() {
+            // The record is that of an ancestor if version 0.7 has recovered this folder. What the two share is unknown then.
+            core.cluster.lineage.belong_to(id, (0, 0));
+        }
         core.cluster.unmet_members = super::machines::unmet_members(&self.log, core);
         core.presence.server_grace = Some(SERVER_GRACE);
         core.presence.entries = Some(Vec::new());

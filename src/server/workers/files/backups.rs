@@ -15,8 +15,10 @@ use crate::domain::ClusterId;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::operation::{BackupStatus, Progress, Task};
 use crate::network::backoff::Backoff;
+use crate::server::chat_state::Overview;
+use crate::server::chat_state::jumps::LONG_WAIT_MS;
 use crate::storage::objects::BackupPlan;
-use crate::storage::objects::generations::survey::{Condition, Survey};
+use crate::storage::objects::generations::survey::{Condition, Survey, in_order};
 use crate::storage::objects::generations::{Backups, FORMAT, Generation};
 
 mod ledger;
@@ -183,7 +185,11 @@ impl Schedule<'_> {
             && self.server.is_in_charge(self.plan)
             && let Some(keep) = self.server.count_kept(self.plan)
         {
-            self.backups.prune(&self.survey, (keep, self.every_ms()), now_ms()).map_err(
+            let now_ms = now_ms();
+            let safe_ms = self
+                .server
+                .look(|engine, _| Overview(&engine.storage).safe_ms(now_ms, LONG_WAIT_MS));
+            self.backups.prune(&self.survey, (keep, self.every_ms()), (now_ms, safe_ms)).map_err(
                 |error| {
                     io::Error::other(format!("it was written, but old generations stay: {error}"))
                 },
@@ -205,7 +211,11 @@ impl Schedule<'_> {
         }
         // Another server may keep fewer.
         let keep = self.survey.values().filter_map(|it| it.keep).fold(self.plan.keep, usize::min);
-        self.ledger.see(listed.iter().map(Generation::ms).collect(), keep);
+        let ranked = in_order(&self.survey, now_ms());
+        self.ledger.see(
+            ranked.iter().map(|(generation, rank)| (generation.ms(), rank.end)).collect(),
+            keep,
+        );
         let last_ms = self.usable().find(|it| it.1.is_whole()).map(|it| it.0.ms());
         let newest_ms = self.usable().next().map(|it| it.0.ms());
         self.ledger.last_ms = last_ms;

@@ -2,10 +2,14 @@
 //! operator lets it replace the former one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::io::{self, Read};
 
 use super::{Backups, Generation, path_in};
 use crate::domain::ClusterId;
+use crate::domain::content::ancestry::copies::CopyRank;
+
+/// The longest list of given-up generations, in bytes: over 20,000 names.
+const LIST_BYTES_MAX: u64 = 1 << 20;
 
 /// See the module.
 #[derive(Debug, Default)]
@@ -13,6 +17,8 @@ pub(crate) struct Chats {
     pub(crate) generations: BTreeMap<ClusterId, BTreeSet<Generation>>,
     /// For each cluster that is gone: since when, in milliseconds since 1970, and the one that replaces it.
     pub(super) gone: BTreeMap<ClusterId, (u64, ClusterId)>,
+    /// The names of the generations that such a cluster had then. Versions before 0.8 did not record them.
+    given_up: BTreeMap<ClusterId, BTreeSet<String>>,
 }
 
 impl Chats {
@@ -35,7 +41,11 @@ impl Chats {
     /// The cluster that replaces `old`. If that has made a backup since, or has replaced its successor in turn, it was not gone.
     pub(crate) fn successor(&self, old: ClusterId) -> Option<ClusterId> {
         let (ms, new) = *self.gone.get(&old)?;
-        let has_backed_up = self.generations.get(&old).into_iter().flatten().any(|it| it.ms() > ms);
+        let is_later = |generation: &Generation| match self.given_up.get(&old) {
+            Some(names) => !names.contains(&generation.name()),
+            None => generation.ms() > ms,
+        };
+        let has_backed_up = self.generations.get(&old).into_iter().flatten().any(is_later);
         let has_returned = self.gone.get(&new).is_some_and(|it| it.1 == old && it.0 >= ms);
         (!has_backed_up && !has_returned).then_some(new)
     }
@@ -52,6 +62,14 @@ impl Chats {
         line.split_off(1)
     }
 
+    /// Adds to the `rank` of a generation the take-overs that this place records. They may be later than the generation.
+    pub(crate) fn add_take_overs(&self, rank: &mut CopyRank) {
+        rank.ancestry
+            .replaced
+            .extend(self.replaced_by(rank.cluster).iter().map(|old| (*old, u64::MAX)));
+        rank.is_given_up = self.successor(rank.cluster).is_some();
+    }
+
     /// The chats that a restore with the key of `backups` could mean.
     pub(crate) fn candidates(&self, backups: &Backups) -> Vec<ClusterId> {
         let has_key = |id: &ClusterId| self.generations[id].iter().any(|it| backups.has_key_of(it));
@@ -66,11 +84,24 @@ impl Backups {
     pub(crate) fn chats(&self) -> io::Result<Chats> {
         let mut chats = Chats::default();
         self.store.list("backups/")?.keys().for_each(|name| _ = chats.add(name));
+        for (old, (ms, new)) in &chats.gone {
+            let (name, mut bytes) = (path_in(*new, &format!("replaces/{old}_{ms}")), Vec::new());
+            if let Some(size) = self.store.size(&name)? {
+                self.store.get(&name, size)?.take(LIST_BYTES_MAX).read_to_end(&mut bytes)?;
+            }
+            chats.given_up.extend(serde_json::from_slice(&bytes).ok().map(|names| (*old, names)));
+        }
         Ok(chats)
     }
 
-    /// Records that the cluster `own` replaces `old` from `now_ms` on.
+    /// Records that the cluster `own` replaces `old` from `now_ms` on. Whatever the clock says, this record follows the earlier ones.
     pub(crate) fn replace(&self, own: ClusterId, old: ClusterId, now_ms: u64) -> io::Result<()> {
-        self.store.put(&path_in(own, &format!("replaces/{old}_{now_ms}")), 1, &mut &b"\n"[..])
+        let chats = self.chats()?;
+        let earlier = [own, old].into_iter().filter_map(|id| chats.gone.get(&id));
+        let ms = earlier.map(|(ms, _)| ms.saturating_add(1)).fold(now_ms, u64::max);
+        let names = chats.generations.get(&old).into_iter().flatten().map(Generation::name);
+        let list = serde_json::to_vec(&names.collect::<Vec<_>>())?;
+        let name = path_in(own, &format!("replaces/{old}_{ms}"));
+        self.store.put(&name, list.len() as u64, &mut &list[..])
     }
 }

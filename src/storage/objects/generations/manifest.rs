@@ -1,6 +1,6 @@
 //! What a generation holds and lacks: one line of JSON, and from format 2 on a second line with its HMAC.
 //!
-//! It has only names and sizes, and is not encrypted. So a server can remove old generations after a change of the key.
+//! It has only names, sizes and the rank of the copy, and is not encrypted. So a server can remove old generations after a change of the key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -9,6 +9,7 @@ use std::path::{Component, Path};
 use serde::{Deserialize, Serialize};
 
 use super::damaged;
+use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{Index, Key};
 use crate::storage::objects::name_of;
 use crate::storage::uploads::FileId;
@@ -27,6 +28,9 @@ pub(crate) struct Manifest {
     /// The oldest version that restores it, such as `0.6`. Versions before 0.7 did not record that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) version: Option<String>,
+    /// Versions before 0.8 did not record that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rank: Option<CopyRank>,
 }
 
 #[derive(Deserialize)]

@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 
-use super::{Backups, Generation, Manifest, SERVERS, incomplete, path_in};
+use super::{Backups, Generation, Manifest, SERVERS, incomplete, order, path_in};
+use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{ClusterId, Index};
 
 /// What a manifest and the list of objects say about a generation. Only a restore reads all bytes.
@@ -17,6 +18,7 @@ pub(crate) struct Condition {
     pub(crate) keep: Option<usize>,
     /// This version restores it, and so do all later ones. `None` if its manifest cannot be read.
     pub(crate) version: Option<String>,
+    pub(crate) rank: Option<CopyRank>,
     /// Why it cannot be restored as it was written.
     pub(crate) damage: Option<String>,
 }
@@ -31,7 +33,7 @@ impl Condition {
             found.inspect(|size| bytes = bytes.saturating_add(**size)).is_none()
         });
         let damage = lost.map(|(name, _)| incomplete(&of.path(&name)).to_string());
-        let Manifest { data, holds, lacks, keep, version } = manifest;
+        let Manifest { data, holds, lacks, keep, version, rank } = manifest;
         // Without a recorded version, the content shows which release has written it. An earlier one may restore it, too.
         let writer = match of.format {
             1 => "0.4",
@@ -39,7 +41,7 @@ impl Condition {
             _ => "0.5",
         };
         let version = version.or_else(|| Some(format!("<={writer}")));
-        Self { bytes, files: holds.len(), lacks, keep, version, damage }
+        Self { bytes, files: holds.len(), lacks, keep, version, rank, damage }
     }
 
     pub(crate) fn is_whole(&self) -> bool {
@@ -47,10 +49,17 @@ impl Condition {
     }
 }
 
-/// The generations that `keep` newer ones push out. One that is later than `now_ms` had a wrong clock, and does not count.
+/// The generations of `survey` with their ranks, the latest last.
+pub(crate) fn in_order(survey: &Survey, now_ms: u64) -> Vec<(&Generation, CopyRank)> {
+    let ranks = survey.iter().map(|(generation, condition)| (generation, condition.rank.clone()));
+    order::sorted(ranks, now_ms)
+}
+
+/// The generations that `keep` later ones push out.
 fn outdated(survey: &Survey, keep: usize, now_ms: u64) -> BTreeSet<&Generation> {
     let (mut newer, mut newer_whole, mut outdated) = (0, 0, BTreeSet::new());
-    for (generation, condition) in survey.iter().rev().filter(|it| it.0.ms() <= now_ms) {
+    for (generation, _) in in_order(survey, now_ms).into_iter().rev() {
+        let condition = &survey[generation];
         if newer_whole >= keep || newer >= keep && !condition.is_whole() {
             outdated.insert(generation);
         }
@@ -84,11 +93,13 @@ impl Backups {
     }
 
     /// Removes the outdated generations of a `survey`, and all that no remaining one needs.
+    ///
+    /// The backups of a replaced chat expire by `safe_ms`, a time that has not followed a jump of the clock.
     pub(crate) fn prune(
         &self,
         survey: &Survey,
         (keep, every_ms): (usize, u64),
-        now_ms: u64,
+        (now_ms, safe_ms): (u64, u64),
     ) -> io::Result<()> {
         let Some(newest) = survey.keys().rfind(|it| it.ms() <= now_ms) else { return Ok(()) };
         for old in outdated(survey, keep, now_ms).iter().filter(|it| it.format <= super::FORMAT) {
@@ -108,7 +119,7 @@ impl Backups {
         if survey.values().filter(|it| it.is_whole()).count() >= keep {
             self.remove_replaced(
                 newest.cluster,
-                now_ms.saturating_sub(every_ms.saturating_mul(keep as u64)),
+                safe_ms.saturating_sub(every_ms.saturating_mul(keep as u64)),
             )?;
         }
         Ok(())

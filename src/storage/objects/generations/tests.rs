@@ -4,6 +4,7 @@ use tempfile::{TempDir, tempdir};
 
 use super::*;
 use crate::domain::content::FileHash;
+use crate::domain::content::ancestry::copies::CopyRank;
 
 const NOW_MS: u64 = 100_000;
 
@@ -22,7 +23,19 @@ fn place() -> (Backups, TempDir) {
 
 /// The file 0 is one that it lacks.
 fn write(backups: &Backups, of: u64, second: u64, numbers: &[u64]) -> Generation {
-    let (copy, mut manifest) = (tempdir().unwrap(), Manifest::default());
+    write_ranked(backups, of, second, numbers, None)
+}
+
+/// A generation whose log ends at `index`, or one as version 0.7 wrote it.
+fn write_ranked(
+    backups: &Backups,
+    of: u64,
+    second: u64,
+    numbers: &[u64],
+    index: Option<u64>,
+) -> Generation {
+    let rank = index.map(|index| CopyRank { end: (1, index), ..CopyRank::default() });
+    let (copy, mut manifest) = (tempdir().unwrap(), Manifest { rank, ..Manifest::default() });
     fs::write(copy.path().join("log"), format!("as of {second}")).unwrap();
     let new = backups.begin(cluster(of), second * 1000);
     manifest.lacks.extend(numbers.iter().filter(|it| **it == 0));
@@ -38,7 +51,7 @@ fn write(backups: &Backups, of: u64, second: u64, numbers: &[u64]) -> Generation
 /// Lets a cluster keep two generations. Returns the seconds of all that remain in the place.
 fn prune(backups: &Backups, of: u64) -> Vec<u64> {
     let survey = backups.survey(&backups.of_cluster(cluster(of)).unwrap()).unwrap();
-    backups.prune(&survey, (2, 1000), NOW_MS).unwrap();
+    backups.prune(&survey, (2, 1000), (NOW_MS, NOW_MS)).unwrap();
     let all: BTreeSet<_> = backups.chats().unwrap().generations.into_values().flatten().collect();
     all.iter().map(|it| it.ms() / 1000).collect()
 }
@@ -72,20 +85,47 @@ fn only_whole_generations_of_the_past_push_out_a_whole_one() {
     }
     let broken = write(&backups, 1, 6, &[]);
     backups.store.delete(&broken.path(&broken.pieces("log", 1).next().unwrap().0)).unwrap();
-    assert_eq!(prune(&backups, 1), [1, 2, 4, 5, 6, 999]);
+    assert_eq!(prune(&backups, 1), [1, 2, 4, 5, 6]);
     write(&backups, 1, 7, &[1]);
-    assert_eq!(prune(&backups, 1), [2, 5, 6, 7, 999]);
+    assert_eq!(prune(&backups, 1), [2, 5, 6, 7]);
+}
+
+#[test]
+fn generations_expire_by_their_logs_whatever_their_dates() {
+    let (backups, _folder) = place();
+    for (second, index) in [(999, 10), (50, 20), (3, 30)] {
+        write_ranked(&backups, 1, second, &[1], Some(index));
+    }
+    assert_eq!(prune(&backups, 1), [3, 50]);
+    for second in [998, 60, 61] {
+        write_ranked(&backups, 1, second, &[1], Some(40));
+    }
+    assert_eq!(prune(&backups, 1), [60, 61], "of equal logs, the one from the future goes");
+}
+
+#[test]
+fn a_take_over_gives_up_the_generations_that_it_finds_whatever_their_dates() {
+    let (backups, _folder) = place();
+    let successors = || [1, 2].map(|old| backups.chats().unwrap().successor(cluster(old)));
+    write(&backups, 1, 999, &[]);
+    backups.replace(cluster(2), cluster(1), 50_000).unwrap();
+    assert_eq!(successors(), [Some(cluster(2)), None]);
+    backups.replace(cluster(1), cluster(2), 4000).unwrap();
+    assert_eq!(successors(), [None, Some(cluster(1))], "undone with a clock that is behind");
+    write(&backups, 2, 1, &[]);
+    assert_eq!(successors(), [None, None], "it has made a further backup");
 }
 
 #[test]
 fn the_backups_of_a_replaced_cluster_go_last_and_only_if_it_was_gone() {
     let (backups, _folder) = place();
-    for (of, second) in [(1, 1), (2, 3), (3, 5), (4, 7)] {
+    for (of, second) in [(1, 1), (2, 3), (3, 5)] {
         write(&backups, of, second, &[1]);
     }
     for (new, old, ms) in [(2, 1, 2000), (3, 2, 4000), (3, 4, 6000)] {
         backups.replace(cluster(new), cluster(old), ms).unwrap();
     }
+    write(&backups, 4, 7, &[1]);
     let candidates = BTreeSet::from_iter(backups.chats().unwrap().candidates(&backups));
     assert_eq!(candidates, [3, 4].map(cluster).into());
     assert_eq!(prune(&backups, 3), [1, 3, 5, 7]);

@@ -1,11 +1,12 @@
 //! `backups.json` in the data folder: what a server must remember of its backups, because their place cannot tell it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::content::ancestry::LogEnd;
 use crate::storage::files;
 
 const FILE: &str = "backups.json";
@@ -18,6 +19,8 @@ pub(super) struct Ledger {
     about: String,
     /// The generations at the last look that missed none.
     seen: BTreeSet<u64>,
+    /// Where their logs end. Versions before 0.8 did not record that.
+    ends: BTreeMap<u64, LogEnd>,
     /// Those that are gone, although no server can have pruned them.
     pub(super) vanished: BTreeSet<u64>,
     /// The operator has accepted the damage of earlier generations.
@@ -48,14 +51,20 @@ impl Ledger {
         std::fs::rename(new, data.join(FILE))
     }
 
-    /// Notes which generations are `present`. New ones do not end a loss: they may be on the disk below a lost mount.
-    pub(super) fn see(&mut self, present: BTreeSet<u64>, keep: usize) {
+    /// Notes which generations are present, with the `ends` of their logs. New ones do not end a loss: they may be on the disk below a
+    /// lost mount.
+    pub(super) fn see(&mut self, ends: BTreeMap<u64, LogEnd>, keep: usize) {
+        let present: BTreeSet<u64> = ends.keys().copied().collect();
         if self.vanished.is_empty() || !self.vanished.is_disjoint(&present) {
+            let is_pruned = |ms: &u64| {
+                let gone_end = self.ends.get(ms).copied().unwrap_or_default();
+                ends.values().filter(|end| **end >= gone_end).count() >= keep
+            };
             let gone = self.seen.difference(&present).copied();
-            self.vanished = gone.filter(|ms| present.range(ms..).count() < keep).collect();
+            self.vanished = gone.filter(|ms| !is_pruned(ms)).collect();
         }
         if self.vanished.is_empty() {
-            self.seen = present;
+            (self.seen, self.ends) = (present, ends);
         }
     }
 
@@ -76,8 +85,16 @@ mod tests {
         let looks: [(&[u64], usize); 7] =
             [(&[1, 2], 0), (&[4, 5], 0), (&[], 2), (&[6, 7], 2), (&[4, 5], 0), (&[5], 1), (&[], 1)];
         for (present, vanished) in looks {
-            ledger.see(present.iter().copied().collect(), 2);
+            ledger.see(present.iter().map(|ms| (*ms, (1, *ms))).collect(), 2);
             assert_eq!(ledger.vanished.len(), vanished, "{present:?}");
         }
+    }
+
+    #[test]
+    fn a_pruned_generation_with_a_future_date_has_not_vanished() {
+        let mut ledger = Ledger::default();
+        ledger.see([(999, (1, 1)), (2, (1, 2))].into(), 2);
+        ledger.see([(2, (1, 2)), (3, (1, 3))].into(), 2);
+        assert_eq!(ledger.vanished.len(), 0);
     }
 }

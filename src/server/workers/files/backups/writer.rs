@@ -5,13 +5,14 @@ use std::time::Instant;
 use std::{fs, io};
 
 use super::super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
+use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::content::settings::is_secret;
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
 use crate::server::workers::files::Reach;
-use crate::storage::backup::{NeededFiles, copy_folder};
+use crate::storage::backup::{NeededFiles, Reader as _, copy_folder};
 use crate::storage::files::if_present;
 use crate::storage::objects::folder::Folder;
 use crate::storage::objects::generations::{
@@ -97,7 +98,7 @@ impl FileService<'_> {
         new: &Generation,
         data: &Path,
     ) -> io::Result<()> {
-        let mut files = self.copy_data(data)?;
+        let (mut files, rank) = self.copy_data(data)?;
         let version = self.version_of_copy();
         self.copy_settings(data)?;
         // `restore --until` needs the deleted files that wait for their erasure.
@@ -107,7 +108,7 @@ impl FileService<'_> {
         // Failed attempts must not fill the place. If it refuses deletions, pruning reports that.
         let stored = backups.remove_unfinished(new).or_else(|_| plan.to.list(&new.path("")))?;
         let mut manifest = Manifest::default();
-        (manifest.keep, manifest.version) = (Some(plan.keep), Some(version));
+        (manifest.keep, manifest.version, manifest.rank) = (Some(plan.keep), Some(version), rank);
         for (id, message) in files {
             if !self.is_in_charge(plan) {
                 return Err(io::Error::other("a change of leader has interrupted it"));
@@ -146,7 +147,7 @@ impl FileService<'_> {
     }
 
     /// Copies and verifies the log and the history.
-    fn copy_data(&self, data: &Path) -> io::Result<NeededFiles> {
+    fn copy_data(&self, data: &Path) -> io::Result<(NeededFiles, Option<CopyRank>)> {
         let (own, key) = (Folder(data.into()), self.look(|_, core| core.config.key.clone()));
         let bytes: u64 = own.list("log/")?.values().chain(own.list("history/")?.values()).sum();
         if bytes > Uploads::at(data.into()).free_bytes() {
@@ -156,7 +157,7 @@ impl FileService<'_> {
         }
         let copied = copy_folder::<Restorable>(data, &data.join(COPY), key.as_ref(), false);
         // STATUS is public, and this error may quote the log.
-        copied.map(|(_, needed)| needed).map_err(|error| {
+        copied.map(|(_, copy)| (copy.files(), copy.rank())).map_err(|error| {
             log::warn!("cannot copy the data folder: {error}");
             io::Error::other("the data folder cannot be copied; the server's log says why")
         })

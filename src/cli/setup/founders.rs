@@ -1,0 +1,76 @@
+//! `roundtable run --founders`: machines that share a key and one command make a chat without join tokens, as the pods of a `StatefulSet` do.
+//!
+//! A machine without data starts an empty server. If all founders are empty, their servers found the chat together. Otherwise the empty
+//! server joins the chat that it finds. So a founder that has lost its disk never makes a second chat, even while the others are down.
+
+use super::{
+    InitArgs, Installation, LOOK, changes, copies, invite_admin, places, recover, service, settle,
+    start, trust, voters,
+};
+use crate::cli::connect::Servers;
+use crate::cli::output::say;
+use crate::config::key_file::given_key;
+use crate::config::listed_addresses;
+use crate::domain::Key;
+use crate::domain::input::address::SERVER_PORT;
+use crate::error::StartError;
+
+/// Returns when this machine votes. The first of the `founders` then invites the first admin.
+///
+/// The flags stay those of the machine, so a founder that joins again undoes no `settings set`.
+pub(super) fn set_up(
+    args: &InitArgs,
+    founders: &[String],
+    mut install: Installation,
+) -> Result<(), StartError> {
+    let founders = listed_addresses("--founders", founders, SERVER_PORT)?;
+    let missing = || {
+        StartError::Usage(
+            "--founders needs the key that all founders share: --key-file FILE".into(),
+        )
+    };
+    let key = given_key(args.key_file.as_deref())?.ok_or_else(missing)?;
+    if install.key()?.is_some_and(|own| own != key) {
+        return Err(install.of_another_chat());
+    }
+    if install.is_new() {
+        let typed = places::check(args, &install)?;
+        args.machine.describe(&mut install)?;
+        install.adopt(typed)?;
+        install.set("peers", &founders.join(","));
+        install.set("bootstrap-expect", &founders.len().to_string());
+        install.check()?;
+    }
+    let own = await_chat(&install, &key)?;
+    voters::become_voter(&own, &install.id()?)?;
+    settle(&mut install, &key, &own)?;
+    if install.get("advertise").as_ref() != founders.first() {
+        return Ok(());
+    }
+    install.summarise(|| {
+        places::warn_of_earlier_chat(&install, &own);
+        invite_admin(&own, &args.admin)?;
+        let trusted = trust::establish(&install, &own, None, false);
+        changes::remind(&own);
+        places::confirm(&install, &own).and(trusted)
+    })
+}
+
+/// Starts the server, and waits until it takes clients. That has no deadline, because the chat may need a recovery first.
+fn await_chat(install: &Installation, key: &Key) -> Result<Servers, StartError> {
+    say!("Waiting for the other founders, or for a chat with a majority.");
+    loop {
+        let own = start(install, key)?;
+        match own.status() {
+            Ok(status) if status.not_ready.is_none() => return Ok(own),
+            Ok(status) if status.operation.successor.is_some() && status.lacks_log() => {
+                say!(
+                    "The chat was recovered before this server had its log, so the server starts again with an empty data folder."
+                );
+                service::stop(install)?;
+                recover::rename(&install.data(), &copies::name_for_kept(install))?;
+            }
+            _ => std::thread::sleep(LOOK),
+        }
+    }
+}

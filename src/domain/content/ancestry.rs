@@ -1,0 +1,259 @@
+//! Which chats a chat descends from, and which chats it has taken over from.
+//!
+//! ```text
+//!   a ──────┬── ‥        old machines that return may continue a
+//!           └─ b ──┬──   each recovery or restore founds a chat with a new id
+//!                  └─ c  the ancestors of c are a and b
+//! ```
+//!
+//! Descent alone decides nothing, because a trial restore is a descendant, too. A chat replaces another one only by a take-over.
+//! A take-over can be undone by one in the other direction, so take-overs between two chats are numbered, and the later *turn* counts.
+//!
+//! Each server journals its [`Lineage`] and tells it to the servers that it meets. The record is no replicated entry: an old server must
+//! remember its successor without a majority, and earlier versions skip the record.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::{Address, ClusterId, Index, Kind, Message};
+
+pub(crate) mod copies;
+
+/// The most ancestors, and the most replaced chats, that a chat remembers. HELLO has them, and must stay small.
+const CHATS_MAX: usize = 32;
+/// The most addresses of a successor that a server remembers.
+const ADDRESSES_MAX: usize = 7;
+
+/// The term and the index of an entry.
+pub(crate) type LogEnd = (u64, Index);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Ancestor {
+    pub(crate) cluster: ClusterId,
+    /// The last entry of the ancestor that the descendant has, too.
+    pub(crate) shared: LogEnd,
+}
+
+/// See the module.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Ancestry {
+    /// The oldest first.
+    pub(crate) ancestors: Vec<Ancestor>,
+    /// The chats from which this chat has taken over, each with the turn of that take-over.
+    pub(crate) replaced: BTreeMap<ClusterId, u64>,
+    /// The chats that the parent had replaced. A take-over from the parent includes them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    replaced_by_parent: BTreeSet<ClusterId>,
+}
+
+impl Ancestry {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub(crate) fn ancestor(&self, id: ClusterId) -> Option<&Ancestor> {
+        self.ancestors.iter().find(|ancestor| ancestor.cluster == id)
+    }
+
+    pub(crate) fn parent(&self) -> Option<ClusterId> {
+        Some(self.ancestors.last()?.cluster)
+    }
+
+    /// The turn in which this chat has taken over from `id`, or 0.
+    pub(crate) fn turn_against(&self, id: ClusterId) -> u64 {
+        self.replaced.get(&id).copied().unwrap_or(0)
+    }
+
+    /// The ancestry of a chat that is restored from `parent`, which has this ancestry.
+    pub(crate) fn of_child(&self, parent: Ancestor) -> Self {
+        let kept = self.ancestors.iter().skip((self.ancestors.len() + 1).saturating_sub(CHATS_MAX));
+        // A restore with `--until` may end before an earlier recovery.
+        let cut = |old: &Ancestor| {
+            let shared = if parent.shared.1 < old.shared.1 { parent.shared } else { old.shared };
+            Ancestor { shared, ..*old }
+        };
+        Self {
+            ancestors: kept.map(cut).chain([parent]).collect(),
+            replaced: BTreeMap::new(),
+            replaced_by_parent: self.replaced.keys().copied().collect(),
+        }
+    }
+
+    /// Records a take-over from `other` that is later than the turn `after`.
+    pub(crate) fn take_over(&mut self, other: ClusterId, after: u64) {
+        // A descendant makes the first take-over. So any other one undoes that, even if the two chats have never met.
+        let first = if self.ancestor(other).is_some() { 1 } else { 2 };
+        let turn = after.saturating_add(1).clamp(first, NUMBER_MAX);
+        let included = self.replaced_by_parent.iter().filter(|_| self.parent() == Some(other));
+        for id in included.copied().chain([other]).collect::<Vec<_>>() {
+            self.note_turn(id, turn, other);
+        }
+    }
+
+    /// Keeps the later turn against `id`. A full list drops any chat but `kept`, the oldest ancestor first.
+    fn note_turn(&mut self, id: ClusterId, turn: u64, kept: ClusterId) {
+        self.replaced.insert(id, turn.max(self.turn_against(id)));
+        let age = |id: &ClusterId| self.ancestors.iter().position(|old| old.cluster == *id);
+        let oldest = self.replaced.keys().copied().filter(|id| *id != kept).min_by_key(age);
+        if let Some(oldest) = oldest.filter(|_| self.replaced.len() > CHATS_MAX) {
+            self.replaced.remove(&oldest);
+        }
+    }
+}
+
+/// A chat that has taken over from this one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Successor {
+    pub(crate) cluster: ClusterId,
+    turn: u64,
+    /// The index of the last entry that both chats have, if the successor is a descendant.
+    pub(crate) shared: Option<Index>,
+    pub(crate) addresses: Vec<Address>,
+    pub(crate) chat_url: Option<String>,
+}
+
+impl Successor {
+    /// The page of one of its servers. The chat's own address may still lead to an old server.
+    pub(crate) fn server_url(&self) -> Option<String> {
+        let address = self.addresses.first()?;
+        Some(format!("https://{}/", address.strip_suffix(":443").unwrap_or(address)))
+    }
+
+    /// Why a server of the old chat takes no clients.
+    pub(crate) fn reason(&self) -> String {
+        let place = self.server_url().map(|url| format!(" at {url}")).unwrap_or_default();
+        format!("this server has an outdated copy of the chat, which now runs{place}")
+    }
+}
+
+/// What a server knows about the relatives of its chat.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Lineage {
+    /// The chat that this is about, once it is known.
+    cluster: Option<ClusterId>,
+    pub(crate) ancestry: Ancestry,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    successor: Option<Successor>,
+}
+
+/// MEMBERS without an index. The last such record in a log counts.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    lineage: Lineage,
+}
+
+/// What a server tells other servers about its chat.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Introduction {
+    pub(crate) lineage: Lineage,
+    /// Those of its live servers, the sender's first.
+    pub(crate) addresses: Vec<Address>,
+    pub(crate) chat_url: Option<String>,
+}
+
+/// An additional field of HELLO, and the content of a MEMBERS that has nothing else.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Introduced {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) introduction: Option<Introduction>,
+}
+
+impl Lineage {
+    pub(crate) fn of_record(record: &Message) -> Option<Self> {
+        let is_note = record.kind() == Kind::Members && record.seq.is_none();
+        is_note.then(|| record.content.parse::<Record>().ok())?.map(|record| record.lineage)
+    }
+
+    pub(crate) fn to_record(&self) -> Message {
+        Message::of(Kind::Members, "").with_content(&Record { lineage: self.clone() })
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.ancestry.is_empty() && self.successor.is_none()
+    }
+
+    /// The chat that has taken over, unless that was undone.
+    pub(crate) fn successor(&self) -> Option<&Successor> {
+        self.successor.as_ref().filter(|new| new.turn > self.ancestry.turn_against(new.cluster))
+    }
+
+    pub(crate) fn is_of(&self, chat: Option<ClusterId>) -> bool {
+        self.cluster == chat
+    }
+
+    /// Names the chat, unless it is known already.
+    pub(crate) fn learn_cluster(&mut self, id: ClusterId) {
+        self.cluster.get_or_insert(id);
+    }
+
+    /// The server belongs to the chat `id` now. If it belonged to another chat, it has recovered that chat's log up to `shared`.
+    pub(crate) fn belong_to(&mut self, id: ClusterId, shared: LogEnd) {
+        if let Some(cluster) = self.cluster.replace(id).filter(|former| *former != id) {
+            self.ancestry = self.ancestry.of_child(Ancestor { cluster, shared });
+            self.successor = None;
+        }
+    }
+
+    /// Records an operator's take-over from `other`.
+    pub(crate) fn take_over(&mut self, other: ClusterId) {
+        let successor = self.successor.as_ref().filter(|new| new.cluster == other);
+        self.ancestry.take_over(other, successor.map_or(0, |new| new.turn));
+    }
+
+    /// Learns from a server that has proved the cluster's key.
+    pub(crate) fn hear(&mut self, told: &Introduction) {
+        let (Some(own), Some(other)) = (self.cluster, told.lineage.cluster) else { return };
+        if own == other {
+            return self.merge(&told.lineage);
+        }
+        let ancestry = &told.lineage.ancestry;
+        let mut met = Successor {
+            cluster: other,
+            turn: ancestry.turn_against(own),
+            shared: ancestry.ancestor(own).map(|ancestor| ancestor.shared.1),
+            addresses: told.addresses.iter().take(ADDRESSES_MAX).cloned().collect(),
+            chat_url: told.chat_url.clone(),
+        };
+        // Servers dial every two seconds, so the record must not change with each one that answers.
+        let is_news = match self.successor() {
+            Some(known) if known.cluster == other => {
+                met.turn = met.turn.max(known.turn);
+                if known.addresses.first().is_some_and(|first| told.addresses.contains(first)) {
+                    met.addresses.clone_from(&known.addresses);
+                }
+                true
+            }
+            Some(known) => ancestry.turn_against(known.cluster) > 0,
+            None => true,
+        };
+        if is_news && met.turn > self.ancestry.turn_against(other) {
+            self.successor = Some(met);
+        }
+    }
+
+    /// Adds what another server of the same chat knows.
+    fn merge(&mut self, other: &Self) {
+        let (own, told) = (&mut self.ancestry, &other.ancestry);
+        if own.ancestors.is_empty() {
+            own.ancestors = told.ancestors.iter().take(CHATS_MAX).copied().collect();
+            own.replaced_by_parent =
+                told.replaced_by_parent.iter().take(CHATS_MAX).copied().collect();
+        }
+        for (id, turn) in told.replaced.iter().take(CHATS_MAX) {
+            own.note_turn(*id, *turn, *id);
+        }
+        if self.successor().is_none()
+            && let Some(new) = other.successor()
+            && new.turn > self.ancestry.turn_against(new.cluster)
+        {
+            self.successor = Some(new.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
