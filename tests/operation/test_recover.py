@@ -8,7 +8,7 @@ import tempfile
 
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
-from tests.harness.servers import ENV, PROGRAM, until
+from tests.harness.servers import ENV, PROGRAM, ROOT, until
 
 
 def recover(machine, *flags, code=0):
@@ -168,6 +168,23 @@ class Recover(MachineCase):
         unmounted.rename(place)
         recover(survivor, "--yes")
         self.assertEqual(bot.texts(survivor, "lobby"), ["in the backup"])
+
+    def test_the_recorded_ancestry_of_version_0_8_is_read(self):
+        """The sample has the folder of an old server that has met its successor, and the backups of both chats."""
+        sample = self.folder()
+        subprocess.run(["tar", "-xzf", ROOT / "tests/releases/data/ancestry-raft.tar.gz", "-C", sample], check=True)
+        expected, source = json.loads((sample / "expected.json").read_text()), [sample / "backups", "--key-file", sample / "cluster.key"]
+        listed = [json.loads(line) for line in run("backups", "list", *source, "--format", "json").stdout.splitlines()]
+        chats = {(row["chat"], row["recoveries"], row["taken_over_by"]) for row in listed}
+        self.assertEqual(chats, {(expected["old"], 0, expected["new"]), (expected["new"], 1, None)})
+        self.assertRegex(run("backups", "try", *source).stdout, f"(?s){expected['new']}.*messages: 2")
+        (machine,) = self.machines(1)
+        machine.set_up("init", "--restore", *source)
+        self.assertEqual([old["cluster"] for old in status_of(machine)["operation"]["ancestry"]["ancestors"]], [expected["old"], expected["new"]])
+        machine.close()
+        machine.edit(data=str(sample / "data"))
+        machine.boot()
+        until("the old server remembers", lambda: successor_of(machine) == expected["new"])
 
     def test_a_backup_that_is_newer_than_the_survivor_is_used(self):
         place = self.folder()
