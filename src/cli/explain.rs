@@ -41,6 +41,14 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     {
         findings[0].remedy = Some(remedy);
     }
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    if findings[0].is_not_founded()
+        && said.len() == 1
+        && super::setup::has_lost_only_folder(&addresses)
+    {
+        findings[0].what = "Nobody can write: this machine's server has an empty data folder, and knows no other server.".into();
+        findings[0].remedy = Some(crate::client::explain::RECOVER_FROM_BACKUPS.into());
+    }
     findings.extend(look_as_browser(&said));
     // Changing the address needs a majority.
     if !findings[0].lacks_majority() {
@@ -48,7 +56,9 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
         findings.extend(former.or_else(|| chat_address::try_it(&said, tls.as_ref())));
     }
     // The other remedies would keep the old chat alive.
-    if let Some(finding) = said.first().and_then(|(_, own)| find_successor(own, tls.as_ref())) {
+    let is_one_chat = said.iter().all(|(_, status)| status.cluster_id == said[0].1.cluster_id);
+    let own = said.first().filter(|_| is_one_chat);
+    if let Some(finding) = own.and_then(|(_, own)| find_successor(own, tls.as_ref())) {
         findings = vec![finding];
     }
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));

@@ -18,6 +18,7 @@ use super::output::{quoted, say};
 use super::restore::{RestoreArgs, local_ms, restore};
 use super::user::{INVITATION_MS, SEND_LINK};
 use super::{Outcome, compose, page_link, warn};
+use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::client::status_query::ask;
 use crate::client::status_query::{list_accounts, refused};
 use crate::client::{Operator, QueryError, fetch_status};
@@ -59,7 +60,8 @@ mod voters;
 
 use installation::Installation;
 pub(super) use local::{
-    remedy_for_stopped, warn_if_passed_over, with_installation, with_named_installation,
+    has_lost_only_folder, remedy_for_stopped, warn_if_passed_over, with_installation,
+    with_named_installation,
 };
 use machine::MachineArgs;
 pub(super) use recover::recover;
@@ -139,6 +141,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
     }
     let plan = args.domain.plan()?;
     let mut install = Installation::for_setup(&args.machine)?;
+    if !install.is_new() && !install.has_data() && args.restore.is_none() {
+        say!("{RECOVER_FROM_BACKUPS}");
+    }
     let key = key_for(args, &install)?;
     let (mut args, former) = (args.clone(), install.get("advertise"));
     let authority =
@@ -416,7 +421,7 @@ fn patiently<T>(mut step: impl FnMut() -> Result<T, QueryError>) -> Result<T, Qu
     loop {
         match step() {
             Err(QueryError::Refused(it)) if !it.retryable => return Err(QueryError::Refused(it)),
-            Err(_) if Instant::now() < deadline => std::thread::sleep(LOOK),
+            Err(_) if Instant::now() < deadline && !loan::is_wanted() => std::thread::sleep(LOOK),
             done => return done,
         }
     }

@@ -338,7 +338,8 @@ impl WebGateway {
                 Some(reason) => Response::text(503, format!("not ready: {reason}")),
             },
             "/" if let Some(page) = page_of_successor(head, status) => {
-                Response::text(307, page.clone()).with_header("Location", &page)
+                Response::text(307, page.clone())
+                    .with_header("Location", &format!("{page}#from=old-server"))
             }
             "/metrics" => Response::metrics(metrics::text(status)),
             "/cluster/servers" => Response::servers(status),

@@ -2,12 +2,15 @@
 
 import contextlib
 import os
+import shutil
 import time
 import unittest
 from pathlib import Path
 
+from tests.harness.bots import Bot
 from tests.harness.browser import DIRECT, ENTER, PASSWORD, Case
-from tests.harness.servers import Client, Proxy, Server
+from tests.harness.machines import MachineCase, run
+from tests.harness.servers import Client, Proxy, Server, until
 
 # The names of the three machines, if they resolve to loopback.
 HOSTS = os.environ.get("HOSTS", "127.0.0.2 127.0.0.3 127.0.0.4").split()
@@ -218,3 +221,26 @@ class Silence(TeamCase):
         print(f"timers of the hidden tab tick every {self.page.js('return told.gap')} ms")
         has_moved = "return told.notice?.includes('no message was lost')"
         self.assertLess(self.seconds_until("the hidden page moved", lambda: self.page.js(has_moved)), 60)
+
+
+class Recovery(MachineCase):
+    def test_an_open_page_shows_the_recovered_chat_and_says_that_messages_may_be_missing(self):
+        (machine,), password = self.machines(1), self.folder() / "password"
+        machine.set_up("init", "--backup-to", self.folder())
+        password.touch(0o600)
+        password.write_text(PASSWORD)
+        machine.operate("user", "add", "ann", "--new-password-file", password)
+        bot = Bot(machine, "bot")
+        page = self.browser(f"http://{machine.address}/")
+        page.log_in("ann", PASSWORD)
+        page.say("kept")
+        until("the chat has it", lambda: bot.texts(machine, "lobby") == ["kept"])
+        machine.back_up()
+        page.say("lost")
+        until("the chat has both", lambda: len(bot.texts(machine, "lobby")) == 2)
+        machine.close()
+        shutil.rmtree(machine.data)
+        page.type("#field", "written meanwhile" + ENTER)
+        run("recover", "--dir", machine.folder, "--yes")
+        page.wait_for("#notice", "recovered from an earlier copy")
+        page.until("it shows what the chat has", lambda: page.messages() == bot.texts(machine, "lobby") == ["kept", "written meanwhile"])

@@ -112,9 +112,22 @@ class CommandLine(MachineCase):
             self.supervise(machine, "Waiting for the other founders", **settings)
         until("explain knows of the disks", lambda: "only n3 still has the log" in survivor.operate("explain").stdout)
         self.assertIn("joins by itself", run("recover", "--dir", survivor.folder, "--yes").stdout)
+        survivor.operate("status", "--check", "alive")
         until("all have joined", lambda: is_complete() and survivor.operate("explain", "--check", code=None).returncode == 0, 3 * DEADLINE)
         self.assertEqual(bot.texts(lost[0], "lobby"), ["kept"])
         self.assertIsNone(supervisors[2].poll())
+
+    def test_recover_works_while_run_waits_for_a_chat(self):
+        (machine,) = self.machines(1)
+        machine.set_up("init", "--backup-to", self.folder())
+        machine.back_up()
+        machine.close()
+        shutil.rmtree(machine.data)
+        supervisor, _ = self.supervise(machine, "roundtable recover")
+        until("explain has the remedy", lambda: "knows no other server" in run("explain", "--dir", machine.folder, code=None).stdout)
+        run("recover", "--dir", machine.folder, "--yes")
+        self.assertIn("admin", machine.operate("user", "list").stdout)
+        self.assertIsNone(supervisor.poll())
 
     def test_a_move_takes_the_address_to_listen_on_along(self):
         machine, moved = self.machines(2)

@@ -71,7 +71,7 @@ class Recover(MachineCase):
 
         self.assertIn("move its data folder away", recover(second, "--yes", code=1).stderr)
         self.assertIn("from before a recovery", third.set_up("init", code=1).stderr)
-        self.assertIn(f"runs at {first.address}, and has taken over", second.operate("explain", "--check", code=1).stdout)
+        self.assertIn(f"has taken over, and was last seen at {first.address}", second.operate("explain", "--check", code=1).stdout)
         until("the recovered chat notices", lambda: "from before the recovery runs" in first.operate("explain").stdout)
         self.assertIn("still runs", third.operate("backups", "take-over", id_of(first), "--yes", code=1).stderr)
         third.close()
@@ -99,7 +99,7 @@ class Recover(MachineCase):
         self.assertEqual(bot.ask(old[0], "POST", "rooms/lobby/messages", b"lost")[0], 503)
         page = self.closing(http.client.HTTPConnection(old[0].address))
         page.request("GET", "/")
-        self.assertEqual(page.getresponse().getheader("Location"), f"https://{survivor.address}/")
+        self.assertEqual(page.getresponse().getheader("Location"), f"https://{survivor.address}/#from=old-server")
         survivor.operate("settings", "set", "guests", "yes")
         with tempfile.TemporaryFile() as line:
             line.write(b"sent on\n")
@@ -108,6 +108,7 @@ class Recover(MachineCase):
         self.assertEqual(bot.texts(survivor, "lobby"), ["shared", "sent on"])
         for machine in (old[0], survivor):
             self.assertRegex(machine.operate("explain", "--check", code=1).stdout, "Keep (this|the recovered) chat.* roundtable export")
+        self.assertIn("outdated copy", run("user", "add", "dave", "--invite", "--dir", old[0].folder, code=1).stderr)
 
         survivor.close()
         for machine in old:
@@ -122,6 +123,8 @@ class Recover(MachineCase):
         self.assertEqual(bot.texts(old[1], "lobby"), ["shared"])
         survivor.boot()
         until("the former successor has stopped", lambda: successor_of(survivor) == id_of(old[0]))
+        run("settings", "set", "rooms-max=77", "--dir", old[0].folder)
+        self.assertRegex(run("explain", "--dir", old[0].folder).stdout, "Keep (this chat|the chat on n[12])")
 
     def test_a_second_recovery_takes_the_successor_and_stops_at_diverged_copies(self):
         (old, survivor), place = self.machines(2), self.folder()

@@ -71,6 +71,8 @@ const { composer, follow, jump, open, search, threadPanel } = go;
 let inbox = null;
 // Whether the user is past the form, so that a failure to connect is an outage.
 let isEntered = false;
+// Whether the session has begun anew because the chat was recovered, and the user has not been told yet.
+let isRecovered = false;
 let cancelCatchUp = () => {};
 let unpolledMs = 0;
 let askedAt = 0;
@@ -261,6 +263,13 @@ function onMoved({ from, server, isSlow, resent }) {
   say(`${where}, and no message was lost.${again}`);
 }
 
+function onPaused(event) {
+  const { host } = event.newUrl ? new URL(event.newUrl) : {};
+  if (!isEntered) entrance.ended(event);
+  else if (host) outage.explain("The chat has a new address. Open it, and copy your unsent messages there.", [{ id: host, address: host }]);
+  else outage.explain(`The servers take no messages now: ${event.reason}.`);
+}
+
 function onRenamed(name, to) {
   const { rooms, session } = chat;
   for (const { members } of rooms.values()) if (members.delete(name)) members.add(to);
@@ -283,10 +292,16 @@ const handlers = {
   online: () => {
     settleIn();
     showSoon();
+    if (isRecovered) warn("The chat was recovered from an earlier copy. Its latest messages may be missing.");
+    isRecovered = false;
   },
   offline: ({ from }) => outage.begins(knowsServers() ? `${from} does not answer. Trying the other servers.` : "Connecting again…"),
   stranded: () => (!isEntered ? entrance.ended({ code: "STRANDED" }) : outage.stranded(chat.session.servers.list.slice(1))),
-  paused: (event) => (!isEntered ? entrance.ended(event) : outage.explain(`The servers take no messages now: ${event.reason}.`)),
+  paused: onPaused,
+  recovered: () => {
+    isRecovered = true;
+    entrance.restart();
+  },
   moved: onMoved,
   ended: (event) => entrance.ended(event),
   servers: ({ servers, oldestVersion }) => {

@@ -218,3 +218,17 @@ test("an unanswered question proves that a server is gone, a silence does not", 
   const verdicts = [throttled.tick(60_000, null), throttled.heard(60_010), throttled.tick(120_000, null), throttled.tick(180_000, null)];
   same(verdicts, ["ask", undefined, "ask", "gone"]);
 });
+
+test("a session notices a recovered chat, and an old server names the new address", () => {
+  const session = new Session({ name: "ann" }, "n1:1");
+  const eventsAfter = (type, content) => {
+    session.lost();
+    const [{ message_id }] = session.connected("n1:1", 0).send;
+    return session.receive({ type, message_id, sender_id: "n1", content }, 0).events;
+  };
+  const isRecovered = (id) => eventsAfter("ACK", { cluster_id: id }).some(({ type }) => type === "recovered");
+  same([undefined, undefined, "b", undefined, "b", "c"].map(isRecovered), [false, false, true, false, false, true]);
+  const refusal = { code: "NOT_READY", retryable: true, cause: "superseded", site_url: "https://new.example.org/" };
+  const events = [...eventsAfter("ERROR", refusal), ...eventsAfter("ERROR", refusal)];
+  same(events.find(({ type }) => type === "paused").newUrl, refusal.site_url);
+});

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Installation, places};
 use crate::cli::args::offline::{Choice, SourceOptions};
-use crate::cli::output::say;
+use crate::cli::output::{quoted, say};
 use crate::cli::render::{columns, local};
 use crate::cli::source::Source;
 use crate::cli::source::choice::{chats_in, rank_of_chat};
@@ -165,7 +165,8 @@ impl Search<'_> {
         copies
     }
 
-    /// The latest backup of each chat that counts. Beside a data folder with the rank `own`, those are its chat and its successors.
+    /// The latest backup of each chat that counts. Beside a data folder with the rank `own`, those are its chat, its successors,
+    /// and a replaced chat that has gone on.
     fn read_place(
         &self,
         place: &Place,
@@ -186,9 +187,13 @@ impl Search<'_> {
                 (Some(chosen), _) => id == chosen,
                 (None, Some(own)) if id == own.cluster => true,
                 (None, Some(own)) => {
-                    let turn =
-                        rank_of_chat(&backups, &chats, id)?.ancestry.turn_against(own.cluster);
-                    candidates.contains(&id) && turn > own.ancestry.turn_against(id)
+                    let rank = rank_of_chat(&backups, &chats, id)?;
+                    let (turn, own_turn) =
+                        (rank.ancestry.turn_against(own.cluster), own.ancestry.turn_against(id));
+                    // A generation from before version 0.8 has no end, and shows no divergence.
+                    let has_diverged =
+                        own_turn > 0 && rank.end.1 > 0 && own.compare(&rank).is_none();
+                    candidates.contains(&id) && (turn > own_turn || has_diverged)
                 }
                 (None, None) => candidates.contains(&id),
             };
@@ -220,12 +225,17 @@ impl Search<'_> {
                 let problem = "this machine finds no usable copy of the chat; name a backup location or a data folder with --from";
                 return Err(StartError::Other(problem.into()));
             }
-            [only] if self.chat.is_none() && is_outdated(copies[only].rank.cluster) => Err(format!(
-                "another chat has taken over from this one, and this machine finds no copy of that chat. Run roundtable recover on one of its machines, or name its backups or its data folder with --from. To give up all that people have written there, add --chat {}",
-                copies[only].rank.cluster
-            )),
+            [only] if self.chat.is_none() && is_outdated(copies[only].rank.cluster) => {
+                Err(format!(
+                    "another chat has taken over from this one, and this machine finds no copy of that chat. Run roundtable recover on one of its machines, or name its backups or its data folder with --from. To give up all that people have written there, add --chat {}",
+                    copies[only].rank.cluster
+                ))
+            }
             [only] => Ok(only),
-            _ => Err("these chats have diverged: each may have messages that the other lacks. Choose one with --chat ID; the chat with the most recoveries is usually the one that people have used last. To read a copy first: roundtable export PATH --all --html, and for a backup location also --chat ID".into()),
+            _ => Err(format!(
+                "these chats have diverged: each may have messages that the other lacks. Choose one with --chat ID; the chat with the most recoveries is usually the one that people have used last. To read a copy first: roundtable export PATH --all --html --key-file {}, and for a backup location also --chat ID",
+                quoted(&self.install.key_file().to_string_lossy())
+            )),
         };
         let mut rows =
             vec![["COPY", "CHAT", "RECOVERIES", "LAST CHANGE", "ENTRIES", ""].map(String::from)];

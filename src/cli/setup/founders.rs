@@ -4,8 +4,8 @@
 //! server joins the chat that it finds. So a founder that has lost its disk never makes a second chat, even while the others are down.
 
 use super::{
-    InitArgs, Installation, LOOK, changes, copies, invite_admin, places, recover, service, settle,
-    start, trust, voters,
+    InitArgs, Installation, LOOK, changes, copies, invite_admin, loan, places, recover, service,
+    settle, start, trust, voters,
 };
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
@@ -59,13 +59,13 @@ pub(super) fn set_up(
 /// Starts the server, and waits until it takes clients. That has no deadline, because the chat may need a recovery first.
 fn await_chat(install: &Installation, key: &Key) -> Result<Servers, StartError> {
     say!("Waiting for the other founders, or for a chat with a majority.");
-    loop {
+    while !loan::is_wanted() {
         let own = start(install, key)?;
         match own.status() {
             Ok(status) if status.not_ready.is_none() => return Ok(own),
-            Ok(status) if status.operation.successor.is_some() && status.lacks_log() => {
+            Ok(status) if status.operation.successor.is_some() => {
                 say!(
-                    "The chat was recovered before this server had its log, so the server starts again with an empty data folder."
+                    "The chat was recovered before this server had joined it. Its data folder is set aside, and it starts again."
                 );
                 service::stop(install)?;
                 recover::rename(&install.data(), &copies::name_for_kept(install))?;
@@ -73,4 +73,5 @@ fn await_chat(install: &Installation, key: &Key) -> Result<Servers, StartError> 
             _ => std::thread::sleep(LOOK),
         }
     }
+    Err(StartError::Other("roundtable recover has interrupted the setup".into()))
 }

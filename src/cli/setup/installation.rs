@@ -17,6 +17,7 @@ use clap::Parser as _;
 use serde_json::Value;
 
 use super::foreground::Foreground;
+use super::loan::{self, Loan};
 use super::machine::{MachineArgs, machine_name};
 use super::{local, service};
 use crate::cli::args::Command;
@@ -24,7 +25,6 @@ use crate::cli::environment::variable_of;
 use crate::cli::output::{in_one_piece, say};
 use crate::cli::server::authority_ranges;
 use crate::cli::{compose, text_of, warn};
-use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::config;
 use crate::config::key_file::given_key;
 use crate::config::moved;
@@ -59,6 +59,8 @@ pub(super) struct Installation {
     is_new: bool,
     /// Keeps a second `init` or `join` out.
     _lock: Option<File>,
+    /// Set if `roundtable run` has lent the folder. It follows the lock, so that the folder is unlocked first.
+    pub(super) loan: Option<Loan>,
 }
 
 pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> StartError + use<> {
@@ -100,7 +102,7 @@ impl Installation {
         DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(&failed)?;
         let lock = File::open(folder).map_err(&failed)?;
         if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
-            let remedy = if folder.join(RUN_FLAGS).exists() {
+            let remedy = if folder.join(RUN_FLAGS).exists() || loan::was_offered(folder) {
                 "; stop its container, or roundtable run, first"
             } else {
                 ""
@@ -170,9 +172,7 @@ impl Installation {
         if install.has_data() {
             say!("This machine is set up already.");
         } else if !install.is_new {
-            say!(
-                "This machine has the settings of an earlier setup, but no data. {RECOVER_FROM_BACKUPS}"
-            );
+            say!("This machine has the settings of an earlier setup, but no data.");
         } else if let Some(outer) = machine.dir.as_deref().and_then(local::enclosing_chat) {
             warn(&format!(
                 "{} is inside the folder of another server, {}",

@@ -13,7 +13,10 @@ use crate::cli::output::{note, quoted};
 use crate::cli::{compose, warn};
 use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::client::fetch_status_of_room;
+use crate::client::servers::ask_everyone;
 use crate::config;
+use crate::domain::ClusterId;
+use crate::domain::content::Liveness;
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::server::replicated_log::offline::Replay;
@@ -84,24 +87,53 @@ fn with_key_of(install: &Installation, args: &ConnectArgs) -> Result<ConnectArgs
     Ok(args)
 }
 
-/// This machine's server, and then the members that it or its data folder knows. The `peers` of a machine may be outdated.
+/// This machine's server, and then the other servers of its chat. Another chat may run at the address of a former member.
 fn member_addresses(install: &Installation, tls: Option<&ClientTls>) -> Vec<String> {
     let own = install.local_address();
-    let mut members: Vec<String> = match fetch_status_of_room(&own, NO_ROOM, tls) {
-        Ok(status) => status.addresses().map(ToString::to_string).collect(),
-        Err(_) => {
-            let key = install.key().ok().flatten();
-            let read = read_without_blocks::<Replay>(&install.data(), key.as_ref());
-            read.map(|folder| folder.member_addresses()).unwrap_or_default()
+    let status =
+        fetch_status_of_room(&own, NO_ROOM, tls).ok().filter(|status| status.cluster_id.is_some());
+    let mut members: Vec<String> = match &status {
+        Some(status) if status.not_ready.is_none() => {
+            let connected = status.servers.iter().filter(|server| server.state == Liveness::Alive);
+            connected.map(|server| server.address.to_string()).collect()
         }
+        Some(status) => without_other_chats(
+            status.addresses().map(ToString::to_string).collect(),
+            status.cluster_id,
+            tls,
+        ),
+        None => recorded_members(install, tls).unwrap_or_else(|| install.peers()),
     };
-    let knows_chat = members.len() > 1 || install.peers().is_empty();
-    if !knows_chat {
-        members = install.peers();
-    }
     members.retain(|address| *address != own && Some(address) != install.get("advertise").as_ref());
     members.insert(0, own);
     members
+}
+
+/// The members that the data folder names. The `peers` of a machine may be outdated.
+fn recorded_members(install: &Installation, tls: Option<&ClientTls>) -> Option<Vec<String>> {
+    let folder =
+        read_without_blocks::<Replay>(&install.data(), install.key().ok()?.as_ref()).ok()?;
+    Some(without_other_chats(folder.member_addresses(), Some(folder.rank()?.cluster), tls))
+}
+
+fn without_other_chats(
+    mut addresses: Vec<String>,
+    chat: Option<ClusterId>,
+    tls: Option<&ClientTls>,
+) -> Vec<String> {
+    for answer in ask_everyone(addresses.clone(), tls) {
+        if answer.status.is_ok_and(|status| status.cluster_id.is_some_and(|id| Some(id) != chat)) {
+            addresses.retain(|address| *address != answer.address);
+        }
+    }
+    addresses
+}
+
+/// Whether the installation's server has one of the `addresses`, and knows no other server from which it could get the chat.
+pub(in crate::cli) fn has_lost_only_folder(addresses: &[String]) -> bool {
+    find().is_ok_and(|install| {
+        addresses.contains(&install.local_address()) && install.peers().is_empty()
+    })
 }
 
 /// Warns once if the `discovered` servers are not those of the installation. Released scripts rely on discovery coming before an

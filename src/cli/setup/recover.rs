@@ -19,8 +19,9 @@ use clap::Args;
 
 use super::copies::{self, ChatCopy, Search};
 use super::installation::unusable;
+use super::loan::Loan;
 use super::{Installation, LOOK, await_clients, conclude, invite_servers, own_server, places};
-use super::{loan, local, service, settle, start, trust};
+use super::{local, service, settle, start, trust};
 use crate::cli::Outcome;
 use crate::cli::args::ConnectArgs;
 use crate::cli::backups::take_over_all;
@@ -65,8 +66,9 @@ pub(crate) struct RecoverArgs {
 
 pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError> {
     let dir = args.dir.clone().or_else(local::folder_without_package);
-    let loan = dir.as_deref().map(loan::borrow).transpose()?.flatten();
+    let loan = dir.as_deref().map(Loan::take).transpose()?.flatten();
     let (mut install, key) = open(dir.as_deref())?;
+    install.loan = loan;
     let (own, id) = (own_server(&install, &key)?, install.id()?);
     let answers = search_majority(&install, &own);
     let working = answers.iter().find(|status| hears_majority(status, &answers));
@@ -87,8 +89,7 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         .filter(|status| status.node != id)
         .try_for_each(|other| must_be_stopped(other, &newest))?;
     plan_for(&newest).carry_out(args.consent, &own, || {
-        // The names in the certificate authority may come from the environment of `run`, which starts the server again.
-        let authority = trust::fingerprint(&own).filter(|_| loan.is_none());
+        let authority = trust::fingerprint(&own);
         replace_data(&mut install, &key, &newest)?;
         let finished = finish(&mut install, &key, newest.rank.cluster);
         trust::report_change(authority, &own);
@@ -239,7 +240,7 @@ fn replace_data(install: &mut Installation, key: &Key, copy: &ChatCopy) -> Resul
         let kept = copies::name_for_kept(install);
         rename(&data, &kept)?;
         say!(
-            "The old data folder is now {}. Delete it once you have checked the chat.",
+            "The old data folder is now {}. Delete it once you have checked the chat, and have exported any message that only this folder has.",
             kept.display()
         );
     }

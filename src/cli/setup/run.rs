@@ -18,7 +18,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use super::foreground::Foreground;
 use super::installation::{RUN_FLAGS, unusable, write};
 use super::{InitArgs, Installation, JoinArgs, JoinOptions, LOOK, init, join, own_server, start};
-use super::{founders, loan, service};
+use super::{founders, loan};
 use crate::cli::args::offline::Choice;
 use crate::cli::certificates::DomainArgs;
 use crate::cli::connect::Servers;
@@ -157,21 +157,23 @@ fn supervise(args: RunArgs, server: &Foreground, signal: &Receiver<()>) -> Resul
     let goes_on = || signal.recv_timeout(LOOK) == Err(RecvTimeoutError::Timeout);
     let folder = install.folder.clone();
     while server.exit_status().is_none() && goes_on() {
-        if !loan::is_wanted(&folder) {
+        if !loan::is_wanted() {
             continue;
         }
+        let mut starts = loan::count_starts();
         drop(install);
-        while loan::is_wanted(&folder) {
+        while loan::is_wanted() {
             if !goes_on() {
                 return Ok(());
             }
+            if std::mem::replace(&mut starts, loan::count_starts()) != starts
+                && let Some(lent) = Installation::inspect(Some(&folder))?
+            {
+                server.start(&lent, || true)?;
+            }
         }
         install = Installation::of_machine(&machine)?;
-        if server.exit_status().is_some() {
-            // The borrower has started a server of its own, which lacks the settings in the environment.
-            service::stop(&install)?;
-            start_existing(&install)?;
-        }
+        start_existing(&install)?;
     }
     Ok(())
 }
@@ -183,6 +185,7 @@ fn bring_up(args: &RunArgs) -> Result<Installation, StartError> {
     {
         return Err(StartError::Other("this machine's server runs already; stop it first".into()));
     }
+    loan::offer(&install.folder);
     let set_up = set_up(args, install);
     let install = Installation::of_machine(&args.init.machine)?;
     if let Some(port) =
@@ -240,7 +243,7 @@ fn set_up(args: &RunArgs, install: Installation) -> Result<(), StartError> {
             return Ok(());
         }
         (None, None) if !args.founders.is_empty() => {
-            founders::set_up(&args.init, &args.founders, install)?
+            founders::set_up(&args.init, &args.founders, install)?;
         }
         (None, Some(token)) => {
             drop(install);

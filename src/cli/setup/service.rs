@@ -67,6 +67,9 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
     if let Some(server) = &install.foreground {
         return server.start(install, answers);
     }
+    if let Some(loan) = &install.loan {
+        return loan.start(install, answers);
+    }
     if answers() {
         return Ok(());
     }

@@ -126,6 +126,11 @@ impl NamedFinding {
         self.condition == Condition::NoMajority
     }
 
+    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    pub(crate) fn is_not_founded(&self) -> bool {
+        self.condition == Condition::NotFounded
+    }
+
     pub(crate) fn unnamed(self) -> Finding {
         Finding { weight: self.weight, what: self.what, remedy: self.remedy }
     }

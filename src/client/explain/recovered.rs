@@ -1,28 +1,26 @@
-//! Findings about old machines that return after their chat was recovered.
+//! Findings about old machines that return after their chat was recovered, or after a take-over was undone.
 
 use super::{Condition, NamedFinding};
 use crate::domain::content::ClusterStatus;
-use crate::domain::{ClusterId, Index};
 
-const REJOIN: &str = "To use an old machine again, stop its server, move its data folder away, get a token from the recovered chat with roundtable invite --server, and run: roundtable join TOKEN";
+const EXPORT: &str = "The old machines may have messages that the kept chat lacks. To read them, run there: roundtable export DATA_FOLDER --all --html";
+const REJOIN: &str = "To use an old machine again, stop its server, move its data folder away, get a token from the kept chat with roundtable invite --server, and run: roundtable join TOKEN";
 
-/// How to read the entries after `shared`, which only the old chat can have.
-fn how_to_export(shared: Option<Index>) -> String {
-    let what = shared.map_or("may have messages".into(), |index| {
-        format!("may have messages after entry {index}")
-    });
-    format!(
-        "The old chat {what} that the recovered chat lacks. To read them, run on an old machine: roundtable export DATA_FOLDER --all --html"
-    )
+/// What the old server has, and the name of the chat to keep. After an undone take-over, that chat is no descendant.
+fn names_for(is_descendant: bool) -> (&'static str, &'static str) {
+    if is_descendant {
+        ("the chat from before a recovery", "recovered chat")
+    } else {
+        ("a chat that was given up", "other chat")
+    }
 }
 
 /// The verdict if one of the servers has an outdated chat.
 pub(super) fn verdict(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let pairs = said.iter().flat_map(|old| said.iter().map(move |new| (old, new)));
-    let mut has_taken_over = pairs.filter(|(old, new)| turn(new, old) > turn(old, new));
-    said.iter()
-        .find_map(|status| stopped(status))
-        .or_else(|| has_taken_over.find_map(|(old, new)| superseded(old, new)))
+    let mut taken_over = pairs.filter(|(old, new)| turn(new, old) > turn(old, new));
+    let of_pair = taken_over.find_map(|(old, new)| superseded(old, new));
+    of_pair.or_else(|| said.iter().find_map(|status| stopped(status)))
 }
 
 /// The turn in which the chat of `new` has taken over from that of `old`, or 0.
@@ -33,50 +31,40 @@ fn turn(new: &ClusterStatus, old: &ClusterStatus) -> u64 {
 /// The finding at a server that has met its successor.
 pub(crate) fn stopped(old: &ClusterStatus) -> Option<NamedFinding> {
     let new = old.operation.successor.as_ref()?;
-    let place = new.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();
-    let (id, export) = (new.cluster, how_to_export(new.shared));
+    let seen = new.addresses.first().map(|address| format!(", and was last seen at {address}"));
+    let (id, (outdated, kept)) = (new.cluster, names_for(new.shared.is_some()));
     Some(Condition::Superseded.trouble(
+        format!("{} has {outdated}, and has stopped serving. The {kept} {id} has taken over{}.", old.node, seen.unwrap_or_default()),
         format!(
-            "{} has the chat from before a recovery, and has stopped serving. The recovered chat {id} runs{place}, and has taken over.",
-            old.node
-        ),
-        format!(
-            "Keep the recovered chat. {export}. {REJOIN}. If the recovered chat is lost, too: roundtable recover. To keep this chat instead, stop the other one, and run here: roundtable backups take-over {id}"
+            "Keep the {kept}. {EXPORT}. {REJOIN}. If the {kept} is lost, too: roundtable recover. To keep this chat instead, stop the {kept}, and run here: roundtable backups take-over {id}"
         ),
     ))
 }
 
-/// The index up to which the chat of `new` has the log of its ancestor `old`.
-fn shared_with(old: ClusterId, new: &ClusterStatus) -> Option<Index> {
-    let original = new.operation.original.as_ref().filter(|original| original.cluster == old);
-    let ancestor = new.operation.ancestry.ancestor(old).map(|ancestor| ancestor.shared.1);
-    original.map(|original| original.last).or(ancestor)
-}
-
-/// The finding at the old machine of `old`, which still serves, if `new` answers at the address of one of its members.
+/// The finding about the server `old`, if the server `new` has the chat that follows its chat.
 pub(crate) fn superseded(old: &ClusterStatus, new: &ClusterStatus) -> Option<NamedFinding> {
-    let shared = shared_with(old.cluster_id?, new);
-    let is_later = turn(new, old) > turn(old, new) || shared.is_some() && turn(old, new) == 0;
-    (is_later && new.cluster_id != old.cluster_id).then(|| {
+    let id = old.cluster_id.filter(|id| Some(*id) != new.cluster_id)?;
+    let is_descendant = new.operation.ancestry.ancestor(id).is_some()
+        || new.operation.original.as_ref().is_some_and(|original| original.cluster == id);
+    let (outdated, kept) = names_for(is_descendant);
+    (turn(new, old) > turn(old, new) || is_descendant && turn(old, new) == 0).then(|| {
+        let (old, new) = (&old.node, &new.node);
         Condition::Superseded.trouble(
-            format!(
-                "{} has the chat from before a recovery. The recovered chat runs on {}, and gets no message that people write here.",
-                old.node, new.node
-            ),
-            format!(
-                "Keep the recovered chat, and stop {} and every other server of the old chat. {}. {REJOIN}",
-                old.node,
-                how_to_export(shared)
-            ),
+            format!("{old} has {outdated}. The {kept} runs on {new}, and gets no message that people write on {old}."),
+            format!("Keep the chat on {new}, and stop {old} and every other server of its chat. {EXPORT}. {REJOIN}"),
         )
     })
 }
 
-/// The finding at the recovered chat.
+/// The finding at the chat to keep.
 pub(super) fn original_runs(status: &ClusterStatus) -> Option<NamedFinding> {
     let address = status.operation.returned_original.as_ref()?;
+    let ancestry = &status.operation.ancestry;
+    let has_undone = ancestry.replaced.keys().any(|id| ancestry.ancestor(*id).is_none());
+    let chat =
+        if has_undone { "a chat that was given up" } else { "the chat from before the recovery" };
     Some(Condition::OriginalRuns.trouble(
-        format!("A server of the chat from before the recovery runs at {address}. This chat has no message that people have written there."),
-        format!("Keep this chat, and stop every server of the old chat. {}. {REJOIN}", how_to_export(None)),
+        format!("A server of {chat} runs at {address}. Messages that people write there do not reach this chat."),
+        format!("Keep this chat, and stop every server of the old chat. {EXPORT}. {REJOIN}"),
     ))
 }

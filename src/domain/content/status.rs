@@ -110,17 +110,14 @@ impl ClusterStatus {
         Some((Cause::received(self.wait_cause, sentence), sentence))
     }
 
-    /// Whether this server has lost its disk, or has not received the log yet.
-    #[cfg(feature = "replicated-log")]
-    pub(crate) fn lacks_log(&self) -> bool {
-        // The first entry has only the members.
-        self.order.as_ref().is_some_and(|order| order.last <= 1 || order.wiped.contains(&self.node))
-    }
-
-    /// Whether this server could help its chat to take messages.
+    /// Whether this server's chat has a leader, or could get one with this server's vote.
     #[cfg(feature = "replicated-log")]
     pub(crate) fn can_serve_chat(&self) -> bool {
-        self.operation.successor.is_none() && !self.lacks_log()
+        // The first entry has only the members.
+        let can_vote = self.order.as_ref().is_none_or(|order| {
+            order.last > 1 && order.voters.contains(&self.node) && !order.wiped.contains(&self.node)
+        });
+        self.operation.successor.is_none() && (can_vote || self.leader.is_some())
     }
 
     /// The addresses of the servers, then those of members that have been down since the answering server started.

@@ -184,7 +184,10 @@ impl Core {
         if let (Ok(error), Some(address)) =
             (msg.content.parse::<ErrorContent>(), known.dialled.clone())
         {
-            log::warn!("{address} refuses this server: {} ({})", error.reason, error.code);
+            // A successor refuses each dial, and the log has named it already.
+            let level =
+                if self.successor().is_some() { log::Level::Debug } else { log::Level::Warn };
+            log::log!(level, "{address} refuses this server: {} ({})", error.reason, error.code);
             if request.is_trusted(self) {
                 self.heed_refusal(&error, Some(&address));
             }

@@ -99,7 +99,7 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
     }
     plan.lose(format!("This chat takes over from {name}: {}.", taken.join("; ")));
     if is_successor(chat, &statuses) {
-        plan.lose(format!("This chat lacks all that people have written in {name}, whose servers stop serving when they meet this chat."));
+        plan.lose(format!("This chat lacks all that people have written in {name}."));
         return Ok(Plan { asks: Asks::Always, ..plan });
     }
     let Some(original) = find_original(chat, &statuses) else {
@@ -151,7 +151,10 @@ fn parts_taken(
         (orders, "the orders of certificates".into()),
         (waiting.contains_key("smtp-server"), "sending mail".into()),
         (waiting.contains_key("push"), "sending push notifications".into()),
-        (is_unreplaced_ancestor || is_successor(chat, statuses), "its clients".into()),
+        (
+            is_unreplaced_ancestor || is_successor(chat, statuses),
+            "its users, because its servers stop serving when they meet this chat".into(),
+        ),
     ];
     parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
 }

@@ -28,6 +28,9 @@ struct NamedWelcome<'a> {
     /// The user name, after a login with an e-mail address.
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<&'a str>,
+    /// Only in a chat that has recovered or taken over. A client that has known another id must forget its positions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster_id: Option<crate::domain::ClusterId>,
     /// Whether the client gets the notice STATUS, and so need not repeat any question.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     tells_changes: bool,
@@ -96,7 +99,8 @@ impl ServerNode {
         let (chat_url, user) =
             (self.core.settings.chat_url.as_deref(), by_address.as_ref().map(|_| user));
         let tells_changes = welcome.log_time.is_some() && wishes.accepts(Kind::Status);
-        let welcome = NamedWelcome { welcome, chat_url, user, tells_changes };
+        let cluster_id = self.core.cluster_id().filter(|_| !self.core.cluster.lineage.is_empty());
+        let welcome = NamedWelcome { welcome, chat_url, user, cluster_id, tells_changes };
         request.send(&self.core.ack(msg).with_content(&welcome));
         Ok(())
     }

@@ -19,6 +19,8 @@ import { resetAddress } from "../widgets/layers.js";
 const LASTS_MS = 30 * 24 * 60 * 60 * 1000;
 const NO_PASSWORD = ["PASSWORD_NEEDED", "WRONG_PASSWORD", "UNSUPPORTED"];
 const NO_SUCH_LOGIN = ["WRONG_PASSWORD", "INVALID_NAME"];
+// A server that has stopped serving sends the browser on with this.
+const FROM_OLD_SERVER = "#from=old-server";
 
 function tokenOf(name) {
   const { token, usedAt } = ofUser(name);
@@ -83,6 +85,7 @@ export class Entrance {
   async #resume() {
     const own = await ownSlot();
     const { name, stays } = own ? { name: own.life.name, stays: true } : ofAll();
+    if (!stays && location.hash === FROM_OLD_SERVER) return this.#welcome.show({ name, reason: "The chat has moved to this address. Please log in again." });
     if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && `the account ${name} has moved; log in at ${newHomeOf(name)}`, siteUrl: newHomeOf(name) });
     const slot = own ?? (await this.#slotOf(name));
     const isElsewhere = !slot && hasSlots(name) && !tokenOf(name);
@@ -156,6 +159,13 @@ export class Entrance {
     keepForUser(name, { token, usedAt: Date.now() });
     this.#stop(true);
     return this.#enter(name, { password: chosen ?? old, isShown: true });
+  }
+
+  // Begins a new session of the same user, which knows nothing of the former one but its unsent messages.
+  restart() {
+    const { name, password } = this.#user;
+    this.#stop();
+    return this.#enter(name, { password, isShown: true });
   }
 
   // The session has ended, or has found no server for the form. Its unsent messages wait for the next login.

@@ -3,7 +3,7 @@
 /**
  * Servers up to version 0.6 send no cause, and only their words count.
  * @param {{reason?: string, cause?: string, site_url?: string}} [error] the content of an ERROR
- * @returns {{cause?: string, siteUrl?: string}} `siteUrl` is the site at which the account logs in
+ * @returns {{cause?: string, siteUrl?: string}} `siteUrl` is the site at which the account logs in, or the address of a recovered chat
  */
 export function causeOf({ reason = "", cause, site_url: url } = {}) {
   if (cause) return { cause, siteUrl: /^https?:\/\/\S+$/.exec(url ?? "")?.[0] };

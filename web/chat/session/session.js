@@ -38,6 +38,8 @@ export class Session {
   // During a reconnect: the number of messages sent again.
   #resume = null;
   #onlineOnce = false;
+  // The id that a recovered chat has.
+  #chatId;
   #detours;
 
   // `life` is what `save` returned, or {name} for a new session. `password` may be an invitation; then `chosen` is the new password.
@@ -285,7 +287,14 @@ export class Session {
   }
 
   #onWelcome({ sender_id: server, content }) {
+    const isOtherChat = this.#onlineOnce && (content?.cluster_id ?? this.#chatId) !== this.#chatId;
+    this.#chatId = content?.cluster_id ?? this.#chatId;
     this.#phase = "resuming";
+    // The messages and positions of this session belong to the former chat.
+    if (isOtherChat) {
+      this.#tell("recovered");
+      return;
+    }
     this.#detours.welcomed();
     this.server = server;
     // The user may have typed an e-mail address.
@@ -372,9 +381,10 @@ export class Session {
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
     const request = this.#requests.take(id);
     const isHello = request?.kind === "hello";
+    const newUrl = cause === "superseded" ? siteUrl : undefined;
     const isRetryable = content?.retryable === true;
     // A server takes no client now. The user is told if another one will not help.
-    if (isHello && isRetryable && (this.#detours.turnedAway(this.address) || code === "TOO_MANY_LOGINS")) this.#tell("paused", { code, reason });
+    if (isHello && isRetryable && (this.#detours.turnedAway(this.address) || code === "TOO_MANY_LOGINS")) this.#tell("paused", { code, reason, newUrl });
     if (code === "BEHIND" && request?.kind === "join") this.#onBehind(request.room, reason);
     else if (code === "STORAGE_FULL" && this.#detours.full(this.address)) this.#move("its disk is full");
     else if (code === "SESSION_EXPIRED") this.#onExpired(reason);
