@@ -1,5 +1,5 @@
 #!/bin/sh
-# Reads what is in this folder for mistakes, without a container: k8s.yaml against the schemas of Kubernetes, the Dockerfile
+# Reads what is in this folder for mistakes, without a container: both k8s.yaml against the schemas of Kubernetes, the Dockerfile
 # and the scripts by their linters, the alerts by their tests, the systemd unit by how much it allows. promtool and systemd-analyze
 # come from Debian. The other tools are fetched with pip once, into the folder `deploy-tools` beside what cargo builds.
 #
@@ -21,7 +21,7 @@ if [ "$(cat "$tools/wanted" 2>/dev/null)" != "$wanted" ]; then
 fi
 
 for version in $versions; do
-    "$tools/bin/kubernetes-validate" --strict --kubernetes-version "$version" deploy/k8s.yaml
+    "$tools/bin/kubernetes-validate" --strict --kubernetes-version "$version" deploy/k8s.yaml deploy/team/k8s.yaml
 done
 "$tools/bin/hadolint" deploy/Dockerfile
 "$tools/bin/shellcheck" deploy/*.sh
@@ -32,7 +32,7 @@ grep -q "^ARG RUST_IMAGE=rust:$channel-" deploy/Dockerfile || {
     echo "deploy/Dockerfile compiles with another version than rust-toolchain.toml names, $channel" >&2
     exit 1
 }
-echo "deploy: k8s.yaml fits Kubernetes $versions, the Dockerfile and the scripts are clean"
+echo "deploy: both k8s.yaml fit Kubernetes $versions, the Dockerfile and the scripts are clean"
 [ "${1:-}" != quick ] || exit 0
 
 for tool in promtool systemd-analyze; do

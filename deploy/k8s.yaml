@@ -3,7 +3,7 @@
 # Before that, once, the key by which the servers know each other:
 #   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
-# docs/operate/kubernetes.md says what to change, how to roll and how to add a server.
+# For a new chat, use team/k8s.yaml. docs/operate/kubernetes.md describes both files.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1
@@ -132,6 +132,9 @@ spec:
             # Beside the data folder, on each pod's volume. A bucket also survives the loss of all volumes.
             - name: ROUNDTABLE_BACKUP_TO
               value: /data/backups
+            # For: kubectl exec POD -- roundtable ...
+            - name: ROUNDTABLE_CONNECT
+              value: 127.0.0.1:7001
             # For `backups try`.
             - name: TMPDIR
               value: /data

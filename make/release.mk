@@ -11,7 +11,7 @@ SEVENTH_RELEASE = 2de7ab6d
 WITHOUT_ERASE = 2a139b9
 
 .PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks webhook-test webhook-memory-test api-test
-.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test arm-test deploy-quick-check
+.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
 
 ##@ Before a release
 
@@ -94,6 +94,10 @@ deploy-quick-check: ## the part of deploy-check that needs only pip
 containers-test: build ## follow docs/operate/containers.md on a network without a way out (root, Docker, Compose 2.24, chromium-driver, pebble)
 	deploy/image.sh "$(PROGRAM)" roundtable-containers-test
 	IMAGE=roundtable-containers-test $(UNITTEST) tests/containers
+
+kubernetes-test: build ## follow docs/operate/kubernetes.md in a real Kubernetes without a way out (root, Docker, and see docs/reference/testing.md)
+	deploy/image.sh "$(PROGRAM)" roundtable-kubernetes-test
+	IMAGE=roundtable-kubernetes-test unshare --net --mount --uts --pid --kill-child --mount-proc $(UNITTEST) tests/kubernetes
 
 ARM = aarch64-unknown-linux-gnu
 arm-test: build ## cross-build for arm64, and run it beside this program (Debian's gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and qemu-user)
