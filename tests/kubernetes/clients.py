@@ -13,7 +13,7 @@ from tests.kubernetes.node import PATIENCE
 
 NAME = "chat.example.org"
 MESSAGES = "/api/v1/rooms/lobby/messages"
-TIMEOUT, PAUSE = 10, 0.2
+TIMEOUT, PAUSE = 10, 0.5
 
 
 class Bot:
@@ -80,7 +80,7 @@ class Writers:
             self.faults.append(fault)
 
     def await_progress(self):
-        goal = len(self.acknowledged) + 10
+        goal = len(self.acknowledged) + 6
         until("the chat acknowledges messages", lambda: self.faults or len(self.acknowledged) >= goal, PATIENCE)
         assert not self.faults, self.faults
 

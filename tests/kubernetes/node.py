@@ -167,10 +167,10 @@ def volume_of(pod):
 
 
 def cut_off(*pods):
-    """Kills the `pods` as a power cut does. No pod starts until `resume`."""
+    """Ends the `pods` as a power cut does: a frozen server hands nothing over. No pod starts until `resume`."""
     containers = [get(f"pod/{pod}")["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://") for pod in pods]
     shell("kubectl cordon node")
-    shell("".join(f"ctr --namespace k8s.io tasks kill --all --signal KILL {container}\n" for container in containers))
+    shell("".join(f"ctr --namespace k8s.io tasks kill --all --signal STOP {container}\n" for container in containers))
     shell(f"kubectl delete pod --now {' '.join(pods)}")
 
 

@@ -18,6 +18,7 @@ TEAM, EARLIER = ((ROOT / name).read_text() for name in ("deploy/team/k8s.yaml", 
 # The node has no Docker, so the program makes the key outside a container.
 KEY_MAKER = str(Path(PROGRAM).resolve())
 PODS = FIRST, SECOND, THIRD = [f"roundtable-{number}" for number in range(3)]
+# They end with the namespaces. Without a reference, Python would warn that they still run.
 PROCESSES = []
 
 
@@ -191,6 +192,19 @@ class TeamManifest(Chat):
             until(f"{pod} is not ready", lambda pod=pod: not is_ready(pod), PATIENCE)
         shell("\n".join(replace))
         self.judge()
+
+    def test_the_loss_of_all_volumes_keeps_what_the_backup_had(self):
+        chat, saved = self.chat_id(FIRST), set(self.writers.acknowledged)
+        follow("Backups")
+        # Any volume may become the first pod's.
+        shell(f"for volume in volume*; do cp --archive {node.volume_of(FIRST)}/backups $volume/saved; done")
+        node.destroy_volumes(*PODS)
+        self.forfeited = set(self.writers.acknowledged) - saved
+        shell(documented("All volumes are lost").replace("PLACE", "/data/saved"))
+        self.assertIn(f"take-over {chat}", await_log(FIRST, "The setup is complete."))
+        shell(re.sub(r"\bID\b", chat, documented("Return to three pods")))
+        self.judge()
+        self.assert_closed()
 
 
 class EarlierManifest(Chat):
