@@ -4,7 +4,7 @@
 
 After each command, whatever was lost, displaced or left without backups must have been announced. And if `explain --check` passes, the chat
 must open at its address, survive the failure that it claims to survive, and still make backups if it ever did.
-Between the commands, `outages.py` moves, restarts and loses machines.
+Between the commands, `outages.py` moves, restarts and loses machines. Odd seeds play the sequences of `recoveries.py` instead.
 """
 
 import collections
@@ -23,7 +23,9 @@ from pathlib import Path
 from tests.harness.bots import Bot
 from tests.harness.machines import Machine, run, tokens_in
 from tests.harness.servers import until
+from tests.operation.faults import require
 from tests.operation.outages import Outages
+from tests.operation.recoveries import Recoveries
 
 STEPS, OUTAGES = 8, 2
 # These found a fault each in version 0.5.0: a move that deletes messages, and a trial that displaces the chat. They have no outages.
@@ -31,15 +33,6 @@ SEEDS_OF_CI = (0, 22)
 # The short retention in seconds, and the time after which the servers have acted on it.
 RETAIN, EXPIRY = 1, 1.3
 CONVERSATION = "ann+bob"
-
-
-class Fault(AssertionError):
-    """Its first argument names the kind of fault."""
-
-
-def require(is_right, kind, detail=""):
-    if not is_right:
-        raise Fault(kind, detail)
 
 
 @dataclass
@@ -345,7 +338,7 @@ class Operator:
 def play(seed):
     """The kind of the first fault of this seed, or nothing, and the commands up to there."""
     with contextlib.ExitStack() as stack:
-        operator = Operator(seed, stack)
+        operator = (Recoveries if seed % 2 else Operator)(seed, stack)
         try:
             with contextlib.suppress(StopIteration):
                 operator.play()
@@ -355,14 +348,15 @@ def play(seed):
 
 
 def main(*bounds):
-    """Plays the seeds of `range(*bounds)`, three at once."""
+    """Plays the seeds of `range(*bounds)`, three at once. Counts the steps of the recoveries, and the results."""
     seeds = range(*bounds)
-    kinds = collections.Counter()
+    kinds, steps = collections.Counter(), collections.Counter()
     with concurrent.futures.ProcessPoolExecutor(3) as pool:
         for seed, (kind, story) in zip(seeds, pool.map(play, seeds), strict=True):
             kinds[kind or "passed"] += 1
+            steps.update(re.findall(r"^# (.+)", story, re.MULTILINE))
             print(f"seed {seed}: {kind}\n{story}\n" if kind else f"seed {seed} passes", flush=True)
-    print(*(f"{count:>4}  {kind}" for kind, count in kinds.most_common()), sep="\n")
+    print(*(f"{count:>4}  {kind}" for kind, count in steps.most_common() + kinds.most_common()), sep="\n")
     return set(kinds) != {"passed"}
 
 
