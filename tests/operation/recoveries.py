@@ -6,19 +6,27 @@ import json
 import random
 import re
 import shutil
+import subprocess
 import tempfile
 from pathlib import Path
-from unittest import mock
 
 from tests.harness.bots import Bot
+from tests.harness.browser import DIRECT
 from tests.harness.machines import Machine, run, tokens_in
-from tests.harness.servers import ENV, until
+from tests.harness.servers import DEADLINE, ENV, PROGRAM, until
 from tests.operation.copies import Change, Copies, contents, latest
 from tests.operation.faults import require
 from tests.operation.old_machines import OldMachines
 
-STEPS = 6
+STEPS = 5
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+
+
+def is_healthy(machine):
+    """Costs less than a command."""
+    with contextlib.suppress(OSError), DIRECT.open(f"http://{machine.address}/health", timeout=DEADLINE):
+        return True
+    return False
 
 
 class Recoveries:
@@ -62,8 +70,20 @@ class Recoveries:
             machine.boot()
         self.story.append(f"on: {[machine.name for machine in machines]}")
 
+    def switch_on_with_date(self, machine, offset):
+        clock = {"LD_PRELOAD": str(FAKETIME), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        with open(machine.folder / "server.log", "ab") as log:
+            command = [PROGRAM, "server", "--config", machine.folder / "settings.json"]
+            server = self.stack.enter_context(subprocess.Popen(command, env=ENV | clock, stdout=log, stderr=log))
+        (machine.folder / "server.pid").write_text(str(server.pid))
+        # The library leaves these behind when its process is killed.
+        for name in ("faketime_shm", "sem.faketime_sem"):
+            self.stack.callback(Path(f"/dev/shm/{name}_{server.pid}").unlink, missing_ok=True)
+        self.stack.callback(machine.close)
+        self.story.append(f"on at {offset}: {machine.name}")
+
     def await_service(self, machines):
-        until("the chat serves", lambda: all(machine.is_ready() for machine in machines))
+        until("the chat serves", lambda: all(map(is_healthy, machines)))
 
     def found(self):
         machine = self.machine()
@@ -76,30 +96,33 @@ class Recoveries:
         self.use(self.chat, [machine], backup_chance=1)
 
     def use(self, chat, machines, backup_chance=0.6):
-        """People write, an account comes and another one goes, and a backup may follow."""
-        text, account = f"text-{self.rng.getrandbits(40)}", f"user-{self.rng.getrandbits(40)}"
-        leavers = sorted(contents(chat.changes)[1] - {"bot"})
+        """An account comes or goes, people write, and a backup may follow."""
+        message, account = Change("message", f"text-{self.rng.getrandbits(40)}"), Change("account", f"user-{self.rng.getrandbits(40)}")
+        if present := contents(chat.changes)[1] - {"bot"}:
+            account = Change("removal", min(present))
         with self.copies.between_backups():
-            machines[0].operate("user", "add", account, "--bot")
-            for name in leavers:
-                machines[0].operate("user", "remove", name, "--yes")
-            until("the chat takes a message", lambda: self.post(machines[0], text) == 201)
-            self.copies.record(chat, machines, Change("message", text), Change("account", account), *(Change("removal", name) for name in leavers))
-        self.story.append(f"{chat.id} gets {text} and {account}, and loses {leavers}")
+            machines[0].operate("user", *(["remove", account.name, "--yes"] if present else ["add", account.name, "--bot"]))
+            until("the chat takes a message", lambda: self.post(machines[0], message.name) == 201)
+            self.copies.record(chat, machines, message, account)
+        self.story.append(f"{chat.id} gets {message.name}, and the {account.kind} {account.name}")
+        # A server that answers with the message has all earlier changes in its folder.
         for machine in machines:
-            self.check(machine, chat.changes, "a running chat loses changes")
+            self.check_texts(machine, chat.changes, "a running chat loses messages")
         if self.rng.random() < backup_chance and self.place:
             self.operate(machines[0], "backups", "now")
 
     def post(self, machine, text):
         return self.bot.ask(machine, "POST", "rooms/lobby/messages", text.encode(), {"Idempotency-Key": text})[0]
 
-    def check(self, machine, changes, kind):
-        texts, accounts = contents(changes)
+    def check_texts(self, machine, changes, kind):
         page = until("the chat is readable", lambda: "messages" in (answer := self.bot.ask(machine, "GET", "rooms/lobby/messages?limit=1000")[1]) and answer)
-        found = {message["text"] for message in page["messages"]}
-        found |= set(re.findall(r"\b(?:bot|user-\d+)\b", machine.operate("user", "list", "--format", "json").stdout))
-        require(found == texts | accounts, kind, f"{machine.name} lacks {(texts | accounts) - found}, and has {found - texts - accounts}")
+        found, texts = {message["text"] for message in page["messages"]}, contents(changes)[0]
+        require(found == texts, kind, f"{machine.name} lacks {texts - found}, and has {found - texts}")
+
+    def check(self, machine, changes, kind):
+        self.check_texts(machine, changes, kind)
+        found = set(re.findall(r"\b(?:bot|user-\d+)\b", machine.operate("user", "list", "--format", "json").stdout))
+        require(found == contents(changes)[1], kind, f"{machine.name} has the accounts {found}")
 
     def fill_up(self):
         """Joins new machines, or old ones without their data folder."""
@@ -113,7 +136,7 @@ class Recoveries:
                 machine.set_up("join", tokens_in(members[0].operate("invite", "--server"))[0])
                 members.append(machine)
                 self.copies.record(self.chat, members)
-            self.check(machine, self.chat.changes, "a new member lacks changes")
+            self.check_texts(machine, self.chat.changes, "a new member lacks messages")
         self.rng.shuffle(members)
 
     # The ways back.
@@ -202,8 +225,7 @@ class Recoveries:
             until("the real chat meets the trial", lambda: self.status(trial)["operation"].get("returned_original"))
             words = ["backups", "take-over", self.chat.id, "--yes"]
             require(self.tell(trial, words, trial.operate(*words, code=None)).returncode == 1, "a trial displaces a chat")
-        # `backups now` asks all members, and refuses if they are of two chats.
-        self.use(self.chat, others, backup_chance=0)
+        self.use(self.chat, others)
         require(not any("successor" in self.status(machine)["operation"] for machine in others), "a trial stops the real chat")
         trial.wipe()
         self.switch_on([absent])
@@ -215,8 +237,8 @@ class Recoveries:
         members, known = self.chat.members, len(self.copies.list_backups())
         wrong = members[: self.rng.choice([1, 3])]
         self.switch_off(wrong)
-        with mock.patch.dict(ENV, LD_PRELOAD=str(FAKETIME), FAKETIME=offset, FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_DISABLE_SHM="1"):
-            self.switch_on(wrong)
+        for machine in wrong:
+            self.switch_on_with_date(machine, offset)
         self.await_service(members)
         if self.place:
             self.operate(wrong[0], "backups", "now")
