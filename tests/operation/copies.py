@@ -92,8 +92,8 @@ class Copies:
             yield
 
     def within_reach(self, machine):
-        own = [self.folders[machine]] if machine in self.folders else []
-        return own + self.kept[machine] + self.list_backups()
+        """The operator has given up the kept folders for the data folder, so they count only without that."""
+        return ([self.folders[machine]] if machine in self.folders else self.kept[machine]) + self.list_backups()
 
     def is_outdated(self, copies):
         """Whether even the latest of `copies` is of a chat that is known to have a successor."""

@@ -157,7 +157,7 @@ class Recoveries:
         words = [*words, "--chat", chat.id]
         done = self.tell(machine, words, attempt(*words))
         require(done.returncode == 0, f"{words[0]} --chat fails")
-        source = latest([copy for copy in copies if copy.chat is chat])
+        source = latest([copy for copy in copies + self.copies.kept[machine] if copy.chat is chat])
         self.check(machine, source.changes, f"{words[0]} --chat does not take the latest copy")
         return done, source
 
