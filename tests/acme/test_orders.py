@@ -107,6 +107,15 @@ class Orders(MachineCase):
         set_up(new, "join", *tokens_in(living[0].operate("invite", "--server")), "--replace", dead.name)
         until("all is well", lambda: new.operate("explain", "--check", code=None).returncode == 0)
 
+    def test_a_move_waits_for_the_certificate_of_the_new_name(self):
+        (machine,) = self.prepare(1)
+        set_up(machine, "init", *self.domain)
+        self.pebble.point(f"moved.{CHAT}", machine.ip)
+        set_up(machine, "init", "--move", "--advertise", f"moved.{CHAT}")
+        self.assertTrue(self.shown(machine, f"moved.{CHAT}"))
+        listed = [json.loads(line) for line in machine.operate("certificates", "list", "--format", "json").stdout.splitlines()]
+        self.assertEqual([row["name"] for row in listed if row["until_ms"]], [CHAT, f"moved.{CHAT}"])
+
     def test_faults_are_named_and_restarts_stay_within_the_limit(self):
         (machine,) = self.prepare(1)
         self.assertIn("--accept-terms", set_up(machine, "init", "--domain", CHAT, *self.pebble.flags[1:], code=2).stderr)

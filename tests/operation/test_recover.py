@@ -169,8 +169,11 @@ class Recover(MachineCase):
         unmounted = place.rename(self.folder() / "unmounted")
         self.assertIn("finds no copy of that chat", recover(survivor, "--yes", code=1).stderr)
         unmounted.rename(place)
-        recover(survivor, "--yes")
+        survivor.edit(backup_to=None)
+        recover(survivor, "--yes", "--from", place)
         self.assertEqual(bot.texts(survivor, "lobby"), ["in the backup"])
+        # The backup has brought the flag of its machine.
+        survivor.back_up()
 
     def test_the_recorded_ancestry_of_version_0_8_is_read(self):
         """The sample has the folder of an old server that has met its successor, and the backups of both chats."""

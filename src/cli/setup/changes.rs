@@ -102,11 +102,27 @@ pub(super) fn inherit(
     let waits =
         |flag: &String, _: &mut Text| PLACES.contains(&&**flag) || RETENTION.contains(&&**flag);
     let waiting = values.extract_if(.., waits).map(|(flag, it)| (flag, Some(it))).collect();
+    adopt(install, values).map(|()| waiting)
+}
+
+/// Gives a recovering `install` the `values` of the machine that has made its copy, unless it has its own. A recovery takes over, so
+/// nothing waits. As after any restore, another machine's retention deletes nothing, and the files stay where they were restored.
+pub(super) fn inherit_missing(
+    install: &mut Installation,
+    mut values: Values,
+) -> Result<(), StartError> {
+    values.retain(|flag, _| {
+        install.get(flag).is_none() && flag != "files-at" && !RETENTION.contains(&&**flag)
+    });
+    adopt(install, values)
+}
+
+fn adopt(install: &mut Installation, values: Values) -> Result<(), StartError> {
     let shared = values.into_iter().map(|(flag, Text(it))| {
         let setting = if is_secret(&flag) { Setting::File(it) } else { Setting::Value(it) };
         (flag, setting)
     });
-    install.adopt(shared.collect()).map(|()| waiting)
+    install.adopt(shared.collect())
 }
 
 /// Lets the restored chat remember what is `waiting`.

@@ -21,7 +21,7 @@ use super::copies::{self, ChatCopy, Search};
 use super::installation::unusable;
 use super::loan::Loan;
 use super::{Installation, LOOK, await_clients, conclude, invite_servers, own_server, places};
-use super::{local, service, settle, start, trust};
+use super::{changes, local, service, settle, start, trust};
 use crate::cli::Outcome;
 use crate::cli::args::ConnectArgs;
 use crate::cli::backups::take_over_all;
@@ -235,7 +235,10 @@ fn replace_data(install: &mut Installation, key: &Key, copy: &ChatCopy) -> Resul
         skip: Vec::new(),
         key_file: Some(install.key_file()),
     };
-    restore(&what, &copy.options, Some((install.id()?, key)), |_, _| Ok(()))?;
+    let restored = restore(&what, &copy.options, Some((install.id()?, key)), |_, _| Ok(()))?;
+    if copy.path != data {
+        changes::inherit_missing(install, restored.of_machine)?;
+    }
     if data.exists() {
         let kept = copies::name_for_kept(install);
         rename(&data, &kept)?;
