@@ -259,4 +259,7 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     run_seeds(1028..1029, &sequencer());
     // A leader kept a late change of a session that had moved, and so never ended that session.
     run_seeds(900_114..900_115, &Options { keep: Some(vec![0]), ..sequencer() });
+    // A server that had restarted refused a guest its own name, because a lost session had once had that name.
+    let keep = Some(vec![0, 1, 2, 3, 4, 5, 8]);
+    run_seeds(911_391..911_392, &Options { nodes: None, keep, ..sequencer() });
 }

@@ -444,6 +444,10 @@ fn check_guest(
             // The account of this session was removed. Its client starts a new session as a guest.
             return Err(RequestError::SessionExpired { message_id }.into());
         }
+        // A server that has restarted counts sessions of the past as present for a grace time. The log knows who owns the name.
+        if storage.has_name(session, user) && storage.owner_since(user).is_some() {
+            return Ok(());
+        }
         let holder = core.presence.holder_of_name(user, session, step.now);
         return match holder.map(|(holder, info)| (holder.to_string(), info.node.clone())) {
             Some((holder, node)) => Err(core.await_name(request, &holder, &node)),
