@@ -58,7 +58,7 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     // The other remedies would keep the old chat alive.
     let is_one_chat = said.iter().all(|(_, status)| status.cluster_id == said[0].1.cluster_id);
     let own = said.first().filter(|_| is_one_chat);
-    if let Some(finding) = own.and_then(|(_, own)| find_successor(own, tls.as_ref())) {
+    if let Some(finding) = own.and_then(|(_, own)| find_chat_to_keep(own, tls.as_ref())) {
         findings = vec![finding];
     }
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));
@@ -78,12 +78,22 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
 
 /// Asks the members that `own` has not met since its start, in case one of them has recovered the chat.
 pub(super) fn find_successor(own: &ClusterStatus, tls: Option<&ClientTls>) -> Option<NamedFinding> {
-    if let stopped @ Some(_) = recovered::stopped(own) {
-        return stopped;
-    }
+    recovered::stopped(own)
+        .or_else(|| ask_unmet(own, tls).iter().find_map(|other| recovered::superseded(own, other)))
+}
+
+/// Like [`find_successor`], but also finds a member that has the chat from which `own` has taken over.
+fn find_chat_to_keep(own: &ClusterStatus, tls: Option<&ClientTls>) -> Option<NamedFinding> {
+    let compare = |other: &ClusterStatus| {
+        recovered::superseded(own, other).or_else(|| recovered::superseded(other, own))
+    };
+    recovered::stopped(own).or_else(|| ask_unmet(own, tls).iter().find_map(compare))
+}
+
+/// The statuses of the members that `own` has not met since its start.
+fn ask_unmet(own: &ClusterStatus, tls: Option<&ClientTls>) -> Vec<ClusterStatus> {
     let addresses = own.operation.unmet_members.iter().map(ToString::to_string).collect();
-    let answers = ask_everyone(addresses, tls);
-    answers.iter().find_map(|answer| recovered::superseded(own, answer.status.as_ref().ok()?))
+    ask_everyone(addresses, tls).into_iter().filter_map(|answer| answer.status.ok()).collect()
 }
 
 /// Asks at the chat's address, if a restore has brought that from a server of the original chat.
