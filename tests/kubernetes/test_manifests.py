@@ -201,7 +201,7 @@ class TeamManifest(Chat):
         node.destroy_volumes(*PODS)
         self.forfeited = set(self.writers.acknowledged) - saved
         shell(documented("All volumes are lost").replace("PLACE", "/data/saved"))
-        self.assertIn(f"of the cluster {chat}", await_log(FIRST, "The setup is complete."))
+        self.assertIn(f"take-over {chat}", await_log(FIRST, "The setup is complete."))
         shell(re.sub(r"\bID\b", chat, documented("Return to three pods")))
         self.judge()
         self.assert_closed()

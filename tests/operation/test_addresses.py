@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 
 from tests.harness.bots import Bot
 from tests.harness.browser import DIRECT
@@ -84,6 +85,15 @@ class Addresses(MachineCase):
         first.operate("settings", "set", "chat-url", f"https://{first.address}/")
         until("all is well", lambda: passes_check(second))
         self.assertRegex(third.operate("member", "list").stdout, f"n1 .*{first.address}")
+
+    def test_a_restore_names_the_take_over_although_nothing_is_shared(self):
+        old, new = self.machines(2)
+        old.set_up("init")
+        original = json.loads(old.operate("status", "--format", "json").stdout)["cluster_id"]
+        old.close()
+        printed = new.set_up("init", "--restore", old.data, "--key-file", old.key).stdout
+        self.assertEqual(re.findall(r"roundtable backups take-over (\w+)", printed), [original])
+        new.operate("backups", "take-over", original)
 
     def test_a_surviving_folder_has_the_flags_that_the_chat_does_not_override(self):
         (old, new), place = self.machines(2), self.folder()

@@ -8,8 +8,8 @@ use crate::cli::explain::try_former_address;
 use crate::cli::output::say;
 use crate::cli::settings::{Chat, Wanted, say_what_waits};
 use crate::cli::warn;
-use crate::client::explain::address;
-use crate::client::explain::settings::{HOW_TO_BACK_UP, NO_BACKUPS};
+use crate::client::explain::settings::{HOW_TO_BACK_UP, NO_BACKUPS, waiting};
+use crate::client::explain::{address, owners};
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
@@ -128,6 +128,20 @@ fn adopt(install: &mut Installation, values: Values) -> Result<(), StartError> {
 /// Lets the restored chat remember what is `waiting`.
 pub(super) fn note_waiting(own: &Servers, (values, original): Waiting) -> Result<(), StartError> {
     if values.is_empty() { Ok(()) } else { chat_of(own)?.inherit(&values, original) }
+}
+
+/// Names the command by which a restored chat replaces its original, unless a disabled setting or a shared place has named it.
+pub(super) fn offer_take_over(own: &Servers) -> Option<()> {
+    let status = own.status().ok()?;
+    let original = status.operation.ancestry.parent()?;
+    let is_named = status.operation.settings.as_ref().and_then(waiting).is_some()
+        || !owners::findings(&[&status]).is_empty();
+    (!is_named).then(|| {
+        say!(
+            "\nThis chat is a copy of the chat {original}, whose servers still take messages if they return.\n\
+             Only if that chat is gone for good, and never in a trial: roundtable backups take-over {original}"
+        );
+    })
 }
 
 /// Whether the running server has a value for one of these `names`.
