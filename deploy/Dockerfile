@@ -36,10 +36,6 @@ RUN groupadd --gid 10001 roundtable \
 COPY --from=builder /build/target/dist/roundtable /usr/local/bin/roundtable
 # Inside a container the loopback is nobody else's.
 ENV ROUNDTABLE_LISTEN=0.0.0.0:7001
-# Otherwise glibc keeps freed memory in eight pools for each core, so a burst leaves more memory in use.
-ENV MALLOC_ARENA_MAX=2
-# Otherwise the thread of each connection keeps some 40 KiB of freed memory for itself.
-ENV GLIBC_TUNABLES=glibc.malloc.tcache_count=0
 # Servers and clients; discovery.
 EXPOSE 7001/tcp 5007/udp
 # The default data folder is data/ID, so each server has one of its own on the volume.

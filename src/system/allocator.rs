@@ -3,7 +3,6 @@
 //! glibc reads its tunables only when a program starts, so the process executes itself again, with the same id. This module belongs to
 //! the program: the library must not restart a program that uses it.
 
-use std::env;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -11,6 +10,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
+use std::{env, fs};
 
 const TUNABLES: &str = "GLIBC_TUNABLES";
 /// Marks the second start. glibc removes the tunables of a program with file capabilities, which would otherwise restart forever.
@@ -36,7 +36,10 @@ pub(crate) fn tune() {
         return;
     }
     tunables.extend((!given.is_empty()).then_some(given));
-    let mut words = env::args_os();
+    // Unlike `env::args_os`, this also has the arguments of a loader that has started the program, as in `ld.so roundtable server`.
+    let Ok(line) = fs::read("/proc/self/cmdline") else { return };
+    let line = line.strip_suffix(b"\0").unwrap_or(&line);
+    let mut words = line.split(|byte| *byte == 0).map(OsStr::from_bytes);
     let Some((program, name)) = own_program().zip(words.next()) else { return };
     let error = Command::new(program)
         .arg0(name)

@@ -311,6 +311,11 @@ class CommandLine(MachineCase):
             self.assertEqual(re.findall(r"glibc\.malloc\.(\w+=\d+)", Path(f"/proc/{machine.pid()}/environ").read_text()), expected)
             machine.close()
 
+    def test_the_loader_can_start_a_server(self):
+        loader = re.search(r"/\S*/ld-linux\S+", run(PROGRAM, program="ldd").stdout)[0]
+        words = ["-u", "MALLOC_ARENA_MAX", "-u", "GLIBC_TUNABLES", loader, PROGRAM, "server", "--id", "n1", "--listen", "127.0.0.1:0", "--data", "/dev/null/data"]
+        self.assertRegex(run(*words, program="env", code=1).stderr, "^roundtable: .*/dev/null/data")
+
     def test_version_completions_and_manual_pages(self):
         self.assertEqual(run("version").stdout, run("--version").stdout)
         script = 'source <("$0" completions bash); COMP_WORDS=(roundtable backups n); COMP_CWORD=2; _roundtable roundtable n backups; echo "$COMPREPLY"'
