@@ -3,6 +3,7 @@ use crate::domain::Token;
 use crate::server::workers::mail::schedule::{SmtpFailure, SmtpStep};
 use crate::server::workers::mail::{Mailer, Request};
 
+const FIRST_PAUSE_AFTER_5XX_S: u32 = 120;
 /// Words of real refusals, about recipients, senders and limits.
 const WORDS: &str = "5.1.1 No such user|mailbox unavailable|Try again later|5.4.1 Access denied|5.7.1 Relay access denied|\
     Sender address rejected|5.2.2 mailbox full|4.2.0 Greylisted|5.4.5 Daily user sending limit exceeded|5.6.0 Invalid content";
@@ -91,6 +92,9 @@ fn each_mail_arrives_after_any_outcome_at_any_step() {
         for trouble in TROUBLES.into_iter().flat_map(|outcome| [(0, outcome), (1, outcome)]) {
             let mut play = Play::with_invitations(2, step, trouble);
             let story = format!("{step:?} {trouble:?}");
+            if trouble.1 == Outcome::Permanent && step != SmtpStep::Session {
+                play.run_for(FIRST_PAUSE_AFTER_5XX_S);
+            }
             play.run_until(&story, |play| play.count_queued() == 0);
             let is_repeated = matches!(trouble.1, Outcome::Lost | Outcome::LeaderChange);
             let counts = (play.count_distinct_mails(), play.service.mails.len());
@@ -172,6 +176,7 @@ fn a_server_that_refuses_all_mails_for_a_while_loses_none_whatever_the_words() {
         assert_eq!((play.count_queued(), play.engine().services.mail.fault.is_some()), (9, true));
         assert!(play.sent.len() <= 40, "{}", play.sent.len());
         play.service.refuses = Box::new(|_| None);
+        play.run_for(FIRST_PAUSE_AFTER_5XX_S);
         play.run_until("the limit has ended", |play| play.count_queued() == 0);
         assert_eq!((play.service.mails.len(), play.refusal_of("p11")), (12, None));
     }

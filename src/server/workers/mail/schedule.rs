@@ -62,7 +62,8 @@ impl Setback {
         match self {
             Self::Outage => Backoff::new(Duration::from_secs(1), Duration::from_mins(5)),
             Self::Deferred => Backoff::new(Duration::from_secs(1), Duration::from_mins(30)),
-            Self::Rejected => Backoff::new(Duration::from_secs(30), Duration::from_mins(30)),
+            // fail2ban's default bans a client after five rejections in ten minutes.
+            Self::Rejected => Backoff::new(Duration::from_mins(2), Duration::from_mins(30)),
         }
     }
 }
@@ -245,6 +246,16 @@ mod tests {
         assert_eq!(run(mails(), first_gets(450, u64::MAX)), [vec![], vec![0]]);
         assert!(run(mails(), first_gets(550, 3500)).concat().is_empty());
         assert_eq!(run(mails(), |_, _| Some(550)), [vec![], mails()]);
+    }
+
+    #[test]
+    fn a_mistyped_address_is_rejected_at_most_three_times_in_ten_minutes() {
+        let mut attempts = Vec::new();
+        run(vec![0], |_, second| {
+            attempts.push(second);
+            Some(550)
+        });
+        assert_eq!(attempts[..4], [0, 120, 360, 840]);
     }
 
     #[test]
