@@ -372,9 +372,14 @@ impl WebGateway {
     /// default port. With the cluster's own certificate authority, people need plain HTTP to fetch a new one.
     fn insists_on_https(&self, head: &Head, status: &ClusterStatus) -> bool {
         let url = status.operation.chat_url.as_deref().unwrap_or_default();
-        let host = url.strip_prefix("https://").map(|rest| rest.trim_end_matches('/'));
-        host.is_some_and(|host| host == hosts::name_in(url) && !hosts::is_loopback(host))
-            && host == head.request.host.as_deref()
+        let name = hosts::name_in(url);
+        let is_name =
+            |host: &str| host.strip_suffix(":443").unwrap_or(host).eq_ignore_ascii_case(name);
+        url.strip_prefix("https://").is_some_and(|rest| is_name(rest.trim_end_matches('/')))
+            && !hosts::is_loopback(name)
+            && head.request.host.as_deref().is_some_and(is_name)
+            // RFC 6797 forbids the header without TLS. A proxy has its own.
+            && (head.is_proxied || head.is_encrypted)
             && (head.is_proxied || status.operation.acme.is_some() || !self.offers_authority())
     }
 
@@ -421,12 +426,16 @@ fn limit_unsent(conn: &TCPConnection) {
 
 /// Receives the next request, or its fault. `None` if the client closed the connection or was silent for too long.
 fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Head, Fault>>> {
-    let deadline = Instant::now() + REQUEST_TIMEOUT;
+    let (deadline, is_encrypted) = (Instant::now() + REQUEST_TIMEOUT, conn.is_encrypted());
     let received = conn.receive_raw(|bytes| {
         let rest = deadline.saturating_duration_since(Instant::now());
         // If this fails, the read fails, too.
         let _ = conn.set_read_timeout(Some(rest.max(Duration::from_millis(1))));
-        let parsed = Head::parse(bytes).map(|(head, length)| (Some(head), length));
+        let with_tls = |mut head: Head| {
+            head.is_encrypted = is_encrypted;
+            head
+        };
+        let parsed = Head::parse(bytes).map(|(head, length)| (Some(head.map(with_tls)), length));
         parsed.or(rest.is_zero().then_some((None, 0)))
     });
     match received {

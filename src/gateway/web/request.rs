@@ -86,6 +86,8 @@ pub(in crate::gateway) struct Head {
     pub(in crate::gateway) wants_web_socket: bool,
     /// Whether the client can read an answer in the format gzip.
     pub(in crate::gateway) accepts_gzip: bool,
+    /// Whether the request has come over TLS. The receiver sets this.
+    pub(in crate::gateway) is_encrypted: bool,
 }
 
 /// Why a request cannot be parsed.
@@ -188,6 +190,7 @@ impl Head {
             forwarded_for,
             wants_web_socket,
             accepts_gzip,
+            is_encrypted: false,
         })
     }
 }

@@ -334,6 +334,8 @@ fn requests_that_come_at_once_are_answered_one_after_the_other() {
 fn browsers_keep_to_https_only_at_the_chats_own_name_and_the_default_port() {
     for (url, host, insists) in [
         ("https://chat.example/", "chat.example", true),
+        ("https://Chat.Example:443/", "chat.example", true),
+        ("https://chat.example/team/", "chat.example", false),
         ("https://chat.example/", "127.0.0.1:7001", false),
         ("https://chat.example:7001/", "chat.example:7001", false),
         ("http://chat.example/", "chat.example", false),
@@ -342,10 +344,14 @@ fn browsers_keep_to_https_only_at_the_chats_own_name_and_the_default_port() {
         let mut status = status();
         status.operation.chat_url = Some(url.into());
         let request = format!("GET / HTTP/1.1\r\nHost: {host}\r\n\r\n");
-        let head = Head::parse(request.as_bytes()).unwrap().0.unwrap();
-        let answer = WebGateway::default().answer(&head, &status).to_bytes(true, true);
-        let answer = String::from_utf8(answer).unwrap();
-        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-        assert_eq!(answer.contains("Strict-Transport-Security: max-age="), insists, "{url} {host}");
+        let mut head = Head::parse(request.as_bytes()).unwrap().0.unwrap();
+        for is_encrypted in [true, false] {
+            head.is_encrypted = is_encrypted;
+            let answer = WebGateway::default().answer(&head, &status).to_bytes(true, true);
+            let answer = String::from_utf8(answer).unwrap();
+            assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+            let has_header = answer.contains("Strict-Transport-Security: max-age=");
+            assert_eq!(has_header, insists && is_encrypted, "{url} {host}");
+        }
     }
 }
