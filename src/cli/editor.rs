@@ -11,7 +11,8 @@ use rustyline::hint::Hinter;
 use rustyline::history::DefaultHistory;
 use rustyline::validate::Validator;
 use rustyline::{
-    Cmd, CompletionType, Config, Context, Editor, ExternalPrinter, Helper, KeyEvent, Result,
+    Cmd, CompletionType, Config, Context, Editor, ExternalPrinter, Helper, KeyCode, KeyEvent,
+    Modifiers, Result,
 };
 
 use super::output::{say, show};
@@ -44,6 +45,8 @@ impl LineEditor {
         // The default search of ctrl-r blocks all output until it ends.
         editor.bind_sequence(KeyEvent::ctrl('R'), Cmd::HistorySearchBackward);
         editor.bind_sequence(KeyEvent::ctrl('S'), Cmd::HistorySearchForward);
+        // Most terminals send Shift+Enter as Enter.
+        editor.bind_sequence(KeyEvent(KeyCode::Enter, Modifiers::ALT), Cmd::Newline);
         Ok(Self(editor))
     }
 

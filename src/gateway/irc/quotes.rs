@@ -1,4 +1,4 @@
-//! The beginnings of the last messages, so that a line can say what a reaction is about.
+//! The beginnings of the last messages, so that a line can say what a reaction, a reply or an edit is about.
 //!
 //! The gateway learns of an edit or a deletion only while one of its clients is in the room. So it forgets the messages of a room when a
 //! client joins, and a client is never quoted a text that it has not received.
@@ -25,9 +25,27 @@ pub(super) struct Quotes(Mutex<BTreeMap<Index, Quote>>);
 struct Quote {
     room: String,
     sender: String,
-    /// Empty if only the sender is known.
-    words: String,
+    words: Words,
+    /// The words before the last edit.
+    former: Words,
+}
+
+/// The beginning of a text. Empty if only the sender is known.
+#[derive(Clone, Debug, Default)]
+struct Words {
+    text: String,
     is_cut: bool,
+}
+
+impl Words {
+    /// `alice: lunch?`: one line, without codes.
+    fn of(&self, sender: &str) -> String {
+        if self.text.is_empty() {
+            return format!("a message of {sender}");
+        }
+        let words = unformatted(&exact::plain(&self.text)).replace(char::is_control, " ");
+        format!("{sender}: {words}{}", if self.is_cut { "…" } else { "" })
+    }
 }
 
 impl Quotes {
@@ -45,12 +63,18 @@ impl Quotes {
         if text.is_empty() && all.contains_key(&index) {
             return;
         }
+        let start = &text[..text.floor_char_boundary(WORDS_BYTES_MAX)];
+        let words = Words { text: start.into(), is_cut: start.len() < text.len() };
+        // The same edit is noted again for each set of capabilities.
+        let former = all.remove(&index).map(|known| {
+            let is_same = known.words.text == words.text && !known.former.text.is_empty();
+            if is_same { known.former } else { known.words }
+        });
         if all.len() >= QUOTES_MAX {
             all.pop_first();
         }
-        let words = text[..text.floor_char_boundary(WORDS_BYTES_MAX)].to_string();
         let (room, sender) = (msg.room_id.clone(), msg.sender_id.clone());
-        all.insert(index, Quote { room, sender, is_cut: words.len() < text.len(), words });
+        all.insert(index, Quote { room, sender, words, former: former.unwrap_or_default() });
     }
 
     /// Forgets the messages of the rooms that a client begins to receive.
@@ -58,18 +82,19 @@ impl Quotes {
         self.0.lock().retain(|_, quote| !is_entered(&quote.room));
     }
 
-    /// `alice: lunch?`, or less if the message at `index` of `room` is not known. It is one line, without codes.
+    /// `alice: lunch?`, or less if the message at `index` of `room` is not known.
     pub(super) fn of(&self, room: &str, index: Index) -> String {
+        self.describe(room, index, |quote| &quote.words)
+    }
+
+    /// The same for the text that the last edit has replaced.
+    pub(super) fn before_edit(&self, room: &str, index: Index) -> String {
+        self.describe(room, index, |quote| &quote.former)
+    }
+
+    fn describe(&self, room: &str, index: Index, words: fn(&Quote) -> &Words) -> String {
         let all = self.0.lock();
-        match all.get(&index).filter(|quote| quote.room == room) {
-            None => "an earlier message".into(),
-            Some(Quote { sender, words, .. }) if words.is_empty() => {
-                format!("a message of {sender}")
-            }
-            Some(Quote { sender, words, is_cut, .. }) => {
-                let words = unformatted(&exact::plain(words)).replace(char::is_control, " ");
-                format!("{sender}: {words}{}", if *is_cut { "…" } else { "" })
-            }
-        }
+        let quote = all.get(&index).filter(|quote| quote.room == room);
+        quote.map_or("an earlier message".into(), |quote| words(quote).of(&quote.sender))
     }
 }

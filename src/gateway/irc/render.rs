@@ -106,6 +106,7 @@ impl Names {
     pub(super) fn stored_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
         let mut lines = self.chat(msg, capabilities, true);
         lines.extend(self.link(msg, capabilities));
+        lines.extend(self.replied_to(msg, capabilities));
         if let (Some(index), [_, further @ ..]) = (msg.seq, &mut lines[..]) {
             self.further.name((index, TEXT), further, capabilities);
         }

@@ -3,9 +3,9 @@
 //! ```text
 //!              with message-tags                                 without
 //!   reaction   @+draft/react=🎉;+draft/reply=12 :bob TAGMSG #a   * bob reacted 🎉 to alice: lunch?
-//!   reply      @+draft/reply=12 :bob PRIVMSG #a :me too          the same, without the tag
+//!   reply      @+draft/reply=12 :bob PRIVMSG #a :me too          the same, and the notice [replies to] alice: lunch?
 //!   typing     @+typing=active :bob TAGMSG #a
-//!   edit       @+draft/reply=12 :alice NOTICE #a :[edited] tea?  the same, without the tag
+//!   edit       @+draft/reply=12 :alice NOTICE #a :[edited] tea?  the same, and the notice [replaces] alice: lunch?
 //! ```
 
 use super::{Names, channel, tagged};
@@ -22,7 +22,7 @@ impl Names {
         let (index, update) = (msg.seq?, msg.content.parse::<Update>().ok()?);
         let by = |user: String| Message::of(Kind::Chat, user).in_room(&msg.room_id);
         let has_tags = capabilities.has("message-tags");
-        let mut chat;
+        let (mut chat, mut replaced) = (by(msg.sender_id.clone()), None);
         match update.cause? {
             Cause::Edit => {
                 let text = update.text?;
@@ -33,7 +33,7 @@ impl Names {
                     kind: TextKind::Notice,
                     text,
                 };
-                chat = by(msg.sender_id.clone());
+                replaced = (!has_tags).then(|| self.quotes.before_edit(&msg.room_id, index));
                 (chat.content, chat.timestamp) =
                     (said.to_string().as_str().into(), update.edited_ms);
             }
@@ -49,7 +49,24 @@ impl Names {
         if let Some(edited_ms) = chat.timestamp {
             self.further.name((index, edited_ms), &mut lines, capabilities);
         }
+        lines.extend(
+            replaced.map(|quote| self.remark(&chat, &format!("[replaces] {quote}"), capabilities)),
+        );
         Some(lines)
+    }
+
+    /// The line that says what `msg` replies to, for a client without tags.
+    pub(super) fn replied_to(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
+        let said = ChatText::parse(msg.content.text());
+        let is_needed = !said.text.is_empty() && !capabilities.has("message-tags");
+        let quote = self.quotes.of(&msg.room_id, said.reply_to().filter(|_| is_needed)?);
+        Some(self.remark(msg, &format!("[replies to] {quote}"), capabilities))
+    }
+
+    /// A notice in the name of the sender of `msg`. The `text` must fit into a line.
+    fn remark(&self, msg: &Message, text: &str, capabilities: Capabilities) -> Reply {
+        let line = format!(":{} NOTICE {} :{text}", self.source(&msg.sender_id), channel(msg));
+        tagged(line, msg, capabilities, false)
     }
 
     /// `chat` with a content that adds `emoji` to the message at `index`, or removes it.
@@ -95,13 +112,7 @@ impl Names {
     /// The line with the link to `msg` in the chat page, if it has files. The page asks for a login, so they keep their rights.
     pub(super) fn link(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
         let index = msg.seq.filter(|_| !ChatText::parse(msg.content.text()).files().is_empty())?;
-        let (source, link) =
-            (self.source(&msg.sender_id), format!("{}#{}/{index}", self.page, msg.room_id));
-        Some(tagged(
-            format!(":{source} NOTICE {} :[file] {link}", channel(msg)),
-            msg,
-            capabilities,
-            false,
-        ))
+        let text = format!("[file] {}#{}/{index}", self.page, msg.room_id);
+        Some(self.remark(msg, &text, capabilities))
     }
 }

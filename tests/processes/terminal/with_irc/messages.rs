@@ -23,6 +23,7 @@ fn a_terminal_and_irc_edit_react_and_reply_to_each_other_while_a_server_dies() {
     jose.shows("* José Müller edited #1: lunch at noon?");
     let edited = bob.wait_for(" NOTICE #lobby :[edited] lunch at noon?");
     assert_eq!(tag(&edited, "+draft/reply"), question);
+    plain.wait_for(" NOTICE #lobby :[replaces] jose-muller: lunch at non?");
 
     bob.send(&format!("@label=a;+draft/react=👍;+draft/reply={question} TAGMSG #lobby"));
     assert_eq!(tag(&bob.wait_for("label=a"), "+draft/react"), "👍");
@@ -32,6 +33,7 @@ fn a_terminal_and_irc_edit_react_and_reply_to_each_other_while_a_server_dies() {
     let answer = tag(&bob.wait_for(" :yse"), "msgid").to_string();
     jose.shows(" #2 bob: yse\r\n      ↳ to #1 José Müller: lunch at noon?");
     assert!(plain.wait_for(" #lobby :").ends_with(" PRIVMSG #lobby :yse"));
+    plain.wait_for(" NOTICE #lobby :[replies to] jose-muller: lunch at noon?");
     bob.send("EDIT #lobby * :yes");
     jose.shows("* bob edited #2: yes");
     let refused = bob.ask(&format!("EDIT #lobby {question} :mine")).concat();
@@ -143,4 +145,14 @@ fn a_terminal_pins_saves_and_sets_a_status() {
         ann.types(&format!("{typed}\r"));
         ann.shows(shown);
     }
+}
+
+#[test]
+fn alt_enter_starts_a_new_line_of_the_same_message() {
+    let cluster = cluster_with(1, &["alice", "bob"]);
+    let mut alice = terminal(&cluster, "alice");
+    let mut bob = irc(&cluster, "bob", "message-tags");
+    alice.types("first\u{1b}\rsecond\r");
+    assert!(bob.wait_for(" :first").contains("msgid="));
+    assert!(!bob.wait_for(" :second").contains("msgid="), "only a message's first line has an id");
 }
