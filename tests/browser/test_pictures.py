@@ -39,6 +39,18 @@ RECORD = """
     recorder.ondataavailable = ({ data }) => parts.push(data) && new Blob(parts).size > 500 && recorder.stop();
     recorder.start(50);
     return new Promise((resolve) => { recorder.onstop = resolve }).then(() => { clearInterval(painter); window.file = new File(parts, 'demo.webm') })"""
+# Makes the left half of `window.file` transparent.
+CLEAR = """
+    return createImageBitmap(window.file).then((bitmap) => {
+        const canvas = new OffscreenCanvas(1200, 800);
+        canvas.getContext('2d').drawImage(bitmap, 600, 0);
+        return canvas.convertToBlob();
+    }).then((blob) => { window.file = new File([blob], window.file.name) })"""
+ALPHAS = """
+    const pen = new OffscreenCanvas(2, 1).getContext('2d');
+    pen.imageSmoothingEnabled = false;
+    pen.drawImage(document.querySelector(arguments[0]), 0, 0, 2, 1);
+    return [...pen.getImageData(0, 0, 2, 1).data].filter((_, position) => position % 4 == 3)"""
 HASH = "(bytes) => crypto.subtle.digest('SHA-256', bytes).then((hash) => [...new Uint8Array(hash)].join())"
 
 
@@ -90,6 +102,13 @@ class Pictures(TeamCase):
         shown(li, "photo.jpg")
         check = "async (bytes) => [new TextDecoder().decode(bytes).includes('GPS 52'), (await createImageBitmap(new Blob([bytes]))).height]"
         self.assertEqual(opened(li, ".message:last-child .picture", check), [False, 1200])
+
+        anna.js(MAKE, "image/png", "logo.png")
+        anna.js(CLEAR)
+        anna.js(GIVE, "drop")
+        anna.type("#field", ENTER)
+        self.assertEqual(shown(li, "logo.png")[2:], [960, 640])
+        self.assertEqual(li.js(ALPHAS, "img[alt='logo.png']"), [0, 255])
 
         name = "<b>计划.svg"
         (servers.folder / name).write_text("<svg/>")

@@ -12,10 +12,11 @@ function previewOf(bitmap) {
   const scale = Math.min(1, PREVIEW_PIXELS / Math.max(bitmap.width, bitmap.height));
   const [width, height] = [bitmap.width, bitmap.height].map((length) => Math.ceil(length * scale));
   const canvas = Object.assign(document.createElement("canvas"), { width, height });
-  const pen = Object.assign(canvas.getContext("2d"), { fillStyle: "white", imageSmoothingQuality: "high" });
-  pen.fillRect(0, 0, width, height);
+  const pen = Object.assign(canvas.getContext("2d"), { imageSmoothingQuality: "high" });
   pen.drawImage(bitmap, 0, 0, width, height);
-  return new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", 0.85));
+  // JPEG has no transparency. A browser that cannot write WebP writes PNG.
+  const isOpaque = pen.getImageData(0, 0, width, height).data.every((value, position) => position % 4 !== 3 || value === 255);
+  return new Promise((resolve) => canvas.toBlob(resolve, isOpaque ? "image/jpeg" : "image/webp", 0.85));
 }
 
 /**
