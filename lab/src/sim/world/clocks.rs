@@ -18,6 +18,9 @@ use roundtable::server::settings::Retain;
 const RETAIN: Retain = Retain::Age(Duration::from_millis(RETENTION_MS));
 /// The time between two leaps, in which the heartbeats spread the new time.
 const LEAP_PAUSE: Micros = 200 * MS;
+/// How long the next leap waits until the log has the time of the last one. Otherwise a commit that takes a second would look like half
+/// an hour of downtime. So would the ten seconds in which the last heartbeat of a stopped server counts, because it takes no leap.
+const LEAP_LIMIT: Micros = 15 * SECOND;
 /// The time with a leader between two steps, in which users write.
 const STEP_PAUSE: Micros = 4 * SECOND;
 /// How long the servers may take to elect a leader, and to delete what is due.
@@ -38,6 +41,8 @@ pub(super) struct Clocks {
     script: Option<VecDeque<TimeStep>>,
     /// When the last step or leap was taken.
     changed_at: Micros,
+    /// The leader's log time at the last leap of this step.
+    leapt_from_ms: Option<u64>,
     /// Since when a server has led without a step or leap.
     led_since: Option<Micros>,
     /// For the last index that any server had appended at a true time: that time.
@@ -73,11 +78,18 @@ impl World {
             self.note_true_times();
             self.check_nothing_is_deleted_early();
         }
-        let has_leader = self.present_leader().is_some();
+        let leader = self.present_leader();
+        let (has_leader, engine) = (leader.is_some(), leader.and_then(|host| self.engine_of(host)));
+        let log_ms = engine.map_or(0, |engine| engine.storage.log_time_ms());
         let clocks = &mut self.clocks;
         clocks.led_since = has_leader.then(|| clocks.led_since.unwrap_or(now));
         let led_for = clocks.led_since.map_or(0, |since| now - since);
         if clocks.time.running_ms > 0 && led_for >= LEAP_PAUSE {
+            let lags = clocks.leapt_from_ms.is_some_and(|ms| log_ms.abs_diff(ms) < LEAP_MS / 2);
+            if lags && led_for < LEAP_LIMIT {
+                return;
+            }
+            clocks.leapt_from_ms = Some(log_ms);
             clocks.time.running_ms = clocks.time.running_ms.saturating_sub(LEAP_MS);
             (clocks.changed_at, clocks.led_since) = (now, Some(now));
             self.skip_time(LEAP_MS);
@@ -145,6 +157,7 @@ impl World {
     pub(super) fn take_time_step(&mut self, step: TimeStep) {
         self.tell(|| step.to_string());
         (self.clocks.changed_at, self.clocks.led_since) = (self.agenda.now(), None);
+        self.clocks.leapt_from_ms = None;
         self.clocks.time.note(step);
         match step {
             TimeStep::Jump(affected, minutes) => {
