@@ -24,6 +24,7 @@ use crate::client::status_query::{list_accounts, set_display_name};
 use crate::client::{ChatClient, QueryError, fetch_status};
 pub use crate::compat::options::run_user as run;
 use crate::domain::Token;
+use crate::domain::content::login::{LoginRequest, Meaning};
 use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
@@ -95,6 +96,9 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     }
     let naming = match &mut what {
         AccountCommand::List => return list(args.format, &servers),
+        AccountCommand::Settle { name, meaning } => {
+            return settle(name.take(), *meaning, &servers, operator(&args.connect));
+        }
         #[cfg(feature = "sites")]
         AccountCommand::Move { names, to } => {
             return super::site::moves::move_users(names, to, &servers);
@@ -163,6 +167,22 @@ fn list(format: Format, servers: &Servers) -> Result<Outcome, StartError> {
         .collect();
     let tables = table_with(&accounts, &restricted, &logins) + &webhook::table(&webhooks);
     show!("{}", visible_lines(&tables));
+    Ok(Outcome::Done)
+}
+
+/// Gives `meaning` to the old tokens of the account `name`, or to all that have none yet.
+fn settle(
+    name: Option<Name>,
+    meaning: Meaning,
+    servers: &Servers,
+    mut operator: crate::client::Operator,
+) -> Result<Outcome, StartError> {
+    let request = LoginRequest::Settle { name, meaning };
+    let answer = servers.ask(|address, tls| operator.change_login(address, &request, tls));
+    answer.map_err(|error| failure(&error, &operator, "explain"))?;
+    note!(
+        "These tokens and webhooks have the meaning of {meaning}. A connected bot gets it with its next connection."
+    );
     Ok(Outcome::Done)
 }
 
@@ -319,6 +339,9 @@ fn order(
         #[cfg(feature = "sites")]
         AccountCommand::Move { .. } => {
             return Err(StartError::Usage("an operator does this: roundtable user move".into()));
+        }
+        AccountCommand::Settle { .. } => {
+            return Err(StartError::Usage("an operator does this: roundtable user settle".into()));
         }
         AccountCommand::List => AccountContent::List { after: None },
         AccountCommand::Add { name, role, invite, .. } => {

@@ -33,6 +33,7 @@ mod servers;
 pub(crate) mod settings;
 mod sign_on;
 mod sites;
+mod tokens;
 mod verdict;
 
 use condition::Condition;
@@ -94,6 +95,7 @@ fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFindi
     rest.extend(sign_on::findings(said));
     rest.extend(said.iter().flat_map(|it| sign_on::refusals(it)));
     rest.extend(sites::findings(said));
+    rest.extend(tokens::unsettled(said));
     rest.extend(settings::findings(said));
     rest.extend(copies::findings(said));
     rest.extend(risks::findings(said));

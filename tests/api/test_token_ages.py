@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import subprocess
 import tempfile
 import unittest
@@ -52,8 +53,29 @@ class TokenAges(unittest.TestCase):
         for query in ("memberships=maybe", "memberships=true&rooms=lobby"):
             self.assertEqual(bot.refusal(self.server, "GET", f"events?{query}"), (400, "INVALID_FIELD"))
 
+    def explained(self):
+        return " ".join(self.cluster.operate("explain", "--check").stdout.split())
+
+    def test_explain_names_old_tokens_until_their_meaning_is_settled(self):
+        self.open("dcf98994-raft")
+        old = self.tokens["ci"]
+        [named] = re.findall(r"\bci \([^)]*\)", self.explained())
+        new = self.new_token()
+        self.assertIn(named, self.explained())
+        self.cluster.operate("user", "settle", "ci", "--as", "0.5")
+        self.assertNotIn(named, self.explained())
+        self.assertIn("carol (token", self.explained())
+        self.cluster.operate("user", "settle", "--as", "0.6")
+        self.assertNotIn("cannot be told", self.explained())
+        self.assertEqual([self.heard(old), self.heard(new)], [CONVERSATIONS, ROOMS])
+        self.cluster.operate("user", "settle", "ci", "--as", "0.6")
+        self.assertEqual([self.heard(old), self.heard(new)], [ROOMS, ROOMS])
+        self.assertIn("gave the old tokens of ci the meaning of 0.6", self.cluster.operate("audit").stdout)
+        self.assertRaisesRegex(AssertionError, "NOT_ALLOWED", self.enterContext(Client(self.server, "ci", new, [])).ask, "LOGIN", content={"kind": "settle", "meaning": "0.5"})
+
     def test_a_chat_with_the_rules_of_0_6_keeps_their_meaning(self):
         self.open("23a963bd-raft")
+        self.assertNotIn("cannot be told", self.cluster.operate("explain").stdout)
         self.assertEqual([self.heard(self.tokens["ci"]), self.heard(self.new_token())], [ROOMS, ROOMS])
 
     def test_snapshot_version_10_keeps_the_ages_of_tokens_and_webhooks(self):

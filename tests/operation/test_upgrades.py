@@ -1,16 +1,18 @@
 """What an operator sees of an upgrade, and the way back."""
 
+import contextlib
 import json
 import os
 import re
 import socketserver
+import subprocess
 import threading
 import time
 import unittest
 
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run
-from tests.harness.servers import Client
+from tests.harness.servers import ROOT, Client, Cluster
 
 LAST_RELEASE = os.environ.get("LAST_RELEASE")
 needs_last_release = unittest.skipUnless(LAST_RELEASE, "LAST_RELEASE names the program of version 0.6.0")
@@ -45,8 +47,9 @@ class LaterServer(socketserver.StreamRequestHandler):
 
 class Upgrades(MachineCase):
     def test_the_point_of_no_return_shows_in_status_audit_and_backups(self):
-        place = self.folder()
-        chat = self.cluster(["127.0.0.1"], "--backup-to", place)
+        place, folder = self.folder(), self.folder()
+        subprocess.run(["tar", "--no-same-owner", "-xzf", ROOT / "tests/replay/recordings/0.6.0.tar.gz", "-C", folder], check=True)
+        chat = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], "--backup-to", place))).wait()
         bot = Bot(chat, "bot")
         bot.post(chat.servers[0], "lobby", "before")
 
@@ -63,6 +66,14 @@ class Upgrades(MachineCase):
         status, version, [recorded_ms] = look()
         self.assertEqual([status, version], ["can still go back to 0.7", "0.7"])
         self.assertGreaterEqual(recorded_ms, int(began * 1000))
+
+    def test_a_new_chat_has_the_newest_rules_and_nobody_has_upgraded_it(self):
+        chat = self.cluster(["127.0.0.1"] * 3)
+        bot = Bot(chat, "bot")
+        bot.post(chat.servers[0], "lobby", "first")
+        quote(chat.servers[0], bot)
+        self.assertIn("the servers cannot go back", chat.operate("status").stdout)
+        self.assertNotIn("upgraded", chat.operate("audit").stdout)
 
     def test_a_command_warns_once_if_it_is_older_than_the_servers(self):
         server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), LaterServer))

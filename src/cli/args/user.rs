@@ -11,6 +11,7 @@ use crate::cli::user::naming;
 use crate::cli::warn;
 use crate::config::options::{Keyword, choice};
 use crate::domain::content::Role;
+use crate::domain::content::login::Meaning;
 use crate::domain::content::mail::Email;
 use crate::domain::ids::Name;
 use crate::domain::input::{duration, has_unit_m, keyword, name};
@@ -56,6 +57,14 @@ fn role(text: &str) -> Result<Role, String> {
         return Ok(Role::Guest);
     }
     Role::from_str(text).map_err(|choices| format!("{choices}, or {RESTRICTED}"))
+}
+
+fn meaning(text: &str) -> Result<Meaning, &'static str> {
+    match text.trim().trim_end_matches(".0") {
+        "0.5" => Ok(Meaning::Of0_5),
+        "0.6" => Ok(Meaning::Of0_6),
+        _ => Err("use 0.5, also for an earlier version, or 0.6"),
+    }
 }
 
 /// The command `user` with the names of the roles, for completion in a shell.
@@ -147,6 +156,15 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The first digits of the token in the list [default: all tokens]
         token: Option<String>,
     },
+    /// Choose the meaning of the tokens and webhooks whose age cannot be told
+    Settle {
+        /// The user name, or the display name [default: all accounts that are not settled yet]
+        #[arg(value_parser = name::user)]
+        name: Option<Name>,
+        /// The version with which their programs were set up: 0.5, also for earlier ones, or 0.6
+        #[arg(long = "as", value_name = "VERSION", value_parser = meaning)]
+        meaning: Meaning,
+    },
     /// Make another site the home of accounts, with their logins and conversations
     #[cfg(feature = "sites")]
     Move {
@@ -164,6 +182,7 @@ impl<A: Args> AccountCommand<A> {
     pub(crate) fn account(&mut self) -> Option<&mut Name> {
         match self {
             Self::List | Self::Add { .. } => None,
+            Self::Settle { name, .. } => name.as_mut(),
             #[cfg(feature = "sites")]
             Self::Move { .. } => None,
             Self::Passwd { name, .. }

@@ -104,7 +104,11 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
     use AccountCommand as A;
     match what {
         A::List | A::Add { .. } | A::Enable { .. } | A::Token { .. } => HARMLESS,
-        A::Passwd { .. } | A::Role { .. } | A::Disable { .. } | A::Revoke { .. } => NAMED,
+        A::Passwd { .. }
+        | A::Role { .. }
+        | A::Disable { .. }
+        | A::Revoke { .. }
+        | A::Settle { .. } => NAMED,
         A::Remove { messages: false, .. } => {
             Ok(Some((Plan::default(), *consent, Servers::find(connect)?)))
         }

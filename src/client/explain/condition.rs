@@ -52,6 +52,7 @@ pub(crate) enum Condition {
     NoBackups,
     PlaceShared,
     UpgradeUnfinished,
+    TokensUnsettled,
     // Settings, and the services that they name.
     SettingsDiffer,
     SettingsWait,

@@ -63,10 +63,23 @@ pub(crate) enum LoginRequest {
     Require { name: Name, required: bool },
     /// Removes the second factor.
     Reset { name: Name },
+    /// Chooses the meaning of the account's tokens from before the rules of 0.6. Without a name: of all such tokens that have none yet.
+    Settle { name: Option<Name>, meaning: Meaning },
     /// At the former site of an account: asks for the code with which the browser that has `token` follows. It needs no login.
     Depart { name: Name, token: String },
     /// At the new site: exchanges that code for the login with a new `token`. It needs no login.
     Arrive { code: String, token: TokenId },
+}
+
+/// The release whose meaning the requests with an old token have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
+pub(crate) enum Meaning {
+    #[serde(rename = "0.5")]
+    #[strum(serialize = "0.5")]
+    Of0_5,
+    #[serde(rename = "0.6")]
+    #[strum(serialize = "0.6")]
+    Of0_6,
 }
 
 /// CLIENT_JOIN, beside the password: the second factor.

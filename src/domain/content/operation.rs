@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::ancestry::{Ancestry, Successor};
-use crate::domain::{Address, Cause, ClusterId, Index};
+use crate::domain::{Address, Cause, ClusterId, Index, TokenId};
 
 /// See the module. Servers before version 0.4 send none of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,6 +79,18 @@ pub(crate) struct Operation {
     pub(crate) has_proxy: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) clock_jump: Option<ClockJump>,
+    /// Only for an operator.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unsettled_tokens: Vec<UnsettledTokens>,
+}
+
+/// The tokens and webhooks of one account that can be from version 0.5 or from version 0.6.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct UnsettledTokens {
+    pub(crate) account: String,
+    pub(crate) tokens: Vec<TokenId>,
+    pub(crate) webhooks: Vec<TokenId>,
 }
 
 /// The last jump of the log time, until the time is confirmed or the wait is over. All times are in milliseconds.

@@ -7,7 +7,7 @@ use super::firing::is_fired;
 use super::messages::Conversion;
 use super::messages::dropped::{RETENTION_ID, needs_of_forgetting};
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8};
 use super::{Change, Decoded, Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::content::TopicChange;
 use crate::domain::mentions::HERE;
@@ -184,7 +184,11 @@ impl ReplicatedStorage {
                 self.of_user(entry, |state, id| state.edit_rooms().follow(entry, follow, seq, id))
             }
             C::Topic(topic) => {
-                self.note(entry, id?, |state, id| state.set_topic(entry, &topic, id))
+                let id = id?;
+                let set = |state: &mut Self| {
+                    state.note(entry, id, |state, id| state.set_topic(entry, &topic, id))
+                };
+                if self.now.has_rules(V0_8) { self.once_for_key(entry, set) } else { set(self) }
             }
             C::Mode(mode) => {
                 self.note(entry, id?, |state, id| state.edit_rooms().set_mode(entry, mode, id))
@@ -251,7 +255,9 @@ impl ReplicatedStorage {
                 state.settings.change(&mut state.trail, state.now, change)
             }),
             C::Noop(start) => self.apply_noop(entry, start.converts_names),
-            C::Rules(version) => self.once(entry, |state, _| state.upgrade(version)),
+            C::Rules(version) => {
+                self.once(entry, |state, _| state.upgrade(version, &entry.message_id))
+            }
             C::Unreadable(fallback) => self.apply_unreadable(entry, fallback)?,
             // The server keeps who is online, and the routing has applied the entries of sites.
             C::SessionProfile(_) | C::ClientLeave(_) | C::LeaveRoom(_) | C::Site(_) => return None,

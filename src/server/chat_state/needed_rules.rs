@@ -2,6 +2,7 @@
 //! no new feature can go back to an earlier version.
 
 use super::accounts::AccountEntry;
+use super::accounts::logins::LoginEntry;
 use super::messages::revisions::goes_to_room;
 use super::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::upgrade::UPGRADE_SINCE;
@@ -23,8 +24,10 @@ impl Overview<'_> {
     ) -> bool {
         let uses = |version| self.uses_rules(version, entry, change);
         // A MIGRATE takes the place of an UPGRADE, and precedes the later rules.
-        let follows =
-            || version == V0_5 && (self.0.now.has_rules(V0_4) || uses(V0_4) || uses(V0_7));
+        let follows = || {
+            version == V0_5
+                && (self.0.now.has_rules(V0_4) || [V0_4, V0_7, V0_8].into_iter().any(uses))
+        };
         !self.0.now.has_rules(version) && (uses(version) || follows())
     }
 
@@ -48,8 +51,8 @@ impl Overview<'_> {
     #[deny(clippy::wildcard_enum_match_arm)]
     fn uses_rules(self, version: RulesVersion, entry: &Message, change: &Change) -> bool {
         use Change as C;
-        let [is_0_4, is_0_5, is_0_6, is_0_7] =
-            [V0_4, V0_5, V0_6, V0_7].map(|other| version == other);
+        let [is_0_4, is_0_5, is_0_6, is_0_7, is_0_8] =
+            [V0_4, V0_5, V0_6, V0_7, V0_8].map(|other| version == other);
         let (state, is_site) = (self.0, !self.0.sites.is_empty());
         let is_keyed = is_0_4 && KeyedId::parse(&entry.message_id).is_some();
         match change {
@@ -84,13 +87,15 @@ impl Overview<'_> {
                     || is_0_7 && site.needs_rules_0_7(&state.sites)
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
+            C::Login(LoginEntry::Settle { .. }) => is_0_4 || is_0_8,
+            C::Topic(_) => (is_0_4 || is_0_8) && KeyedId::parse(&entry.message_id).is_some(),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
             C::Pin(_) | C::Mark(_) | C::Profile(_) | C::Rules(_) => is_0_4,
             C::Audit(_) | C::Enrol(_) | C::Settings(_) => is_0_4,
             C::Delete(_) | C::React(_) | C::Forget(_) | C::Erase(_) => is_keyed,
             C::EraseReactions(erase) => is_keyed || is_0_7 && erase.emoji.is_some(),
             C::SessionProfile(_) | C::ClientLeave(_) => is_keyed,
-            C::JoinRoom(_) | C::LeaveRoom(_) | C::Rename(_) | C::Topic(_) | C::Mode(_) => is_keyed,
+            C::JoinRoom(_) | C::LeaveRoom(_) | C::Rename(_) | C::Mode(_) => is_keyed,
             C::Away(_) | C::ReadThread(_) | C::Person(_) | C::Push(_) | C::Upload(_) => is_keyed,
             C::CancelUpload(_) | C::Noop(_) => is_keyed,
             C::Nothing | C::Unreadable(_) => {

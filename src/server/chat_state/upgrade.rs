@@ -22,6 +22,9 @@
 //!
 //! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
 //! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first unconfirmed jump that lets a token, an invitation or an upload expire.
+//! It also precedes the entry that [settles the meaning of old tokens](super::accounts::before_0_6), and the first TOPIC with a key.
+//!
+//! A new chat starts with the newest of these entries that all its founders know. They have the message id [`FOUNDING_ID`].
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::rooms::old_lists;
@@ -40,6 +43,8 @@ pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
 pub(crate) const RULES_0_7_SINCE: Release = Release(0, 7);
 /// The first release that knows `RULES_0_8`.
 pub(crate) const RULES_0_8_SINCE: Release = Release(0, 8);
+/// The message id of the entries with which a new chat gets its rules.
+pub(crate) const FOUNDING_ID: &str = "founding";
 
 /// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,8 +100,8 @@ impl Now {
 }
 
 impl ReplicatedStorage {
-    /// Applies the entry with which the rules of `version` begin.
-    pub(super) fn upgrade(&mut self, version: RulesVersion) -> Effect {
+    /// Applies the entry with which the rules of `version` begin. `id` is its message id.
+    pub(super) fn upgrade(&mut self, version: RulesVersion, id: &str) -> Effect {
         let lacks_migration = version >= V0_6 && !self.now.has_rules(V0_5);
         if self.now.has_rules(version) || lacks_migration {
             return Effect::Duplicate;
@@ -109,8 +114,8 @@ impl ReplicatedStorage {
         if version == V0_5 {
             old_lists::migrate(&mut self.edit_rooms());
         }
-        // Older servers apply the earlier entries without a record, and all servers must have the same trail.
-        if version >= V0_7 {
+        // All servers must have the same trail. Older servers record no earlier entry, and version 0.7 records each `RULES_0_7`.
+        if version == V0_7 || version > V0_7 && id != FOUNDING_ID {
             let reader = version.oldest_reader();
             let act = format!(
                 "upgraded to {reader}, and a new feature is now in use: the servers cannot go back to an earlier version"

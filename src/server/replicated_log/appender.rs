@@ -1,7 +1,7 @@
 //! The only way into the log. An [`Appender`] does five things for each entry, whether a client has sent it or the leader has made it:
 //!
 //! 1. It first marks a [jump of the clock](crate::server::chat_state::jumps).
-//! 2. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs.
+//! 2. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs. A new chat gets the newest ones.
 //! 3. At a site, a new leader first begins an epoch.
 //! 4. It checks that the log has space.
 //! 5. It gives the entry its timestamp.
@@ -12,9 +12,9 @@ use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::jumps::JUMP_ID;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
 use crate::server::chat_state::upgrade::{
-    MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE,
+    FOUNDING_ID, MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE,
 };
 use crate::server::chat_state::{Change, Overview, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
@@ -24,6 +24,9 @@ use crate::server::replicated_log::state_machine::last_timestamp;
 use crate::server::replicated_log::upkeep::clocks::Clocks;
 use crate::server::step::Step;
 
+/// A log with more entries is not that of a new chat, whatever the entries are.
+const BLANK_ENTRIES_MAX: Index = 100;
+
 /// What an [`Appender`] remembers.
 #[derive(Debug, Default)]
 pub(crate) struct AppenderNotes {
@@ -32,6 +35,8 @@ pub(crate) struct AppenderNotes {
     /// The index of its last [`Conversion`].
     converted: Index,
     epoch: Epoch,
+    /// Whether a new chat starts with the newest rules. A server that another program embeds switches them on only when it needs them.
+    pub(super) founds_with_rules: bool,
 }
 
 /// Appends entries on the leader. Each `step` must have the [corrected](crate::server::replicated_log::upkeep::clocks) time.
@@ -124,42 +129,72 @@ impl Appender<'_> {
         self.convert(step);
     }
 
+    /// Gives a new chat the newest rules that all its members know.
+    pub(crate) fn found_rules(&mut self, step: &Step) {
+        let log = self.log.log();
+        let is_of_consensus = |index| {
+            log.read(index).is_some_and(|entry| matches!(entry.kind(), Kind::Noop | Kind::Members))
+        };
+        if self.notes.founds_with_rules
+            && log.base() == 0
+            && log.last() <= BLANK_ENTRIES_MAX
+            && (1..=log.last()).all(is_of_consensus)
+            && step.log.takes_more()
+            && self.mark_jump(step)
+        {
+            let versions = self.known_versions(|_| true);
+            self.switch_on(&versions, FOUNDING_ID, step);
+        }
+    }
+
     /// Appends the entries that switch on what `entry`, which follows, needs.
     pub(crate) fn upgrade_for(&mut self, entry: &Message, change: &Change, step: &Step) {
-        let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
+        self.found_rules(step);
+        let state = Overview(self.storage);
         let needs = |version| state.needs_rules(version, entry, change);
-        let earlier = if needs(V0_5) && all_run(MIGRATE_SINCE) {
-            Some((Kind::Migrate, "0.5"))
-        } else {
-            (needs(V0_4) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
-        };
-        let needs_0_6 = needs(V0_6);
-        let needs_0_7 = needs(V0_7) || needs_0_6 && state.prefers_rules_0_7();
-        let latest = if needs_0_7 && all_run(RULES_0_7_SINCE) {
-            Some((Kind::Rules0_7, "0.7"))
-        } else {
-            (needs_0_6 && all_run(RULES_0_6_SINCE)).then_some((Kind::Rules0_6, "0.6"))
-        };
-        let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
-        let upgrades: Vec<_> = earlier
-            .into_iter()
-            .chain(latest)
-            .map(|(kind, version)| (upgrade(kind), version))
-            .collect();
-        if !self.storage.now.has_rules(V0_3)
-            && (!upgrades.is_empty() || self.needs_conversion(entry, change))
+        let versions = self.known_versions(|version| {
+            needs(version) || version == V0_7 && needs(V0_6) && state.prefers_rules_0_7()
+        });
+        if versions.is_empty()
+            && !self.storage.now.has_rules(V0_3)
+            && self.needs_conversion(entry, change)
         {
             self.convert(step);
         }
-        for (upgrade, version) in upgrades {
-            // Only this type has a record in the audit trail, which needs the time.
-            let appended = if upgrade.kind() == Kind::Rules0_7 {
-                self.stamp_and_append(upgrade, step)
+        self.switch_on(&versions, "", step);
+    }
+
+    /// The versions whose entries switch on the newest rules that are wanted, and that all members know. The later entries follow a MIGRATE.
+    fn known_versions(&self, is_wanted: impl Fn(RulesVersion) -> bool) -> Vec<RulesVersion> {
+        let earlier = [(V0_5, MIGRATE_SINCE), (V0_4, UPGRADE_SINCE)];
+        let later = [(V0_8, RULES_0_8_SINCE), (V0_7, RULES_0_7_SINCE), (V0_6, RULES_0_6_SINCE)];
+        let newest = [&earlier[..], &later].into_iter().filter_map(|versions| {
+            versions.iter().find(|(version, since)| {
+                is_wanted(*version) && self.log.member_before(*since).is_none()
+            })
+        });
+        newest.map(|(version, _)| *version).collect()
+    }
+
+    /// Appends the first entry of each of `versions`, with the message id `id`.
+    fn switch_on(&mut self, versions: &[RulesVersion], id: &str, step: &Step) {
+        if !versions.is_empty() && !self.storage.now.has_rules(V0_3) {
+            self.convert(step);
+        }
+        for version in versions {
+            let Some(kind) = version.first_entry() else { continue };
+            let entry = Message::of(kind, self.log.membership.node_id.as_str()).with_id(id);
+            // Only these types have a record in the audit trail, which needs the time.
+            let appended = if *version >= V0_7 {
+                self.stamp_and_append(entry, step)
             } else {
-                self.log.propose(upgrade, step)
+                self.log.propose(entry, step)
             };
             if let Some(index) = appended {
-                log::info!("from entry {index} on the log needs version {version}");
+                log::info!(
+                    "from entry {index} on the log needs version {}",
+                    version.oldest_reader()
+                );
             }
         }
     }

@@ -102,10 +102,15 @@ impl ServerNode {
         } else if reader.is_some() {
             // Sessions may not see this report. Building it only to hide it would cost each page's thread 8 KiB of stack.
             status.operation.settings = self.engine.settings_report(&self.core);
+            #[cfg(feature = "replicated-log")]
+            if let Some(engine) = self.log_engine() {
+                status.operation.unsettled_tokens = engine.storage.people.unsettled_tokens();
+            }
         }
         let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
         if matches!(reader, Some(Reader::Stranger)) && !conn_ip.is_some_and(|it| it.is_loopback()) {
             (status.operation.settings, status.operation.original) = (None, None);
+            status.operation.unsettled_tokens.clear();
         }
         let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();
         step.cm.send_to_conn(conn, &frame);

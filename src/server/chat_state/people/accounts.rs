@@ -22,6 +22,7 @@ use super::sessions::Session;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::bots::Delivery;
 use crate::domain::content::home::Card;
+use crate::domain::content::login::Meaning;
 use crate::domain::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
 };
@@ -96,6 +97,9 @@ pub struct Account {
     /// Present if programs could use it [before version 0.6](before_0_6): the tokens that it had then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     tokens_before_0_6: Option<Box<[TokenId]>>,
+    /// The meaning that an operator has chosen for these tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    settled_as: Option<Meaning>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,6 +183,7 @@ impl Account {
             has_moved: false,
             delivery: None,
             tokens_before_0_6: None,
+            settled_as: None,
         }
     }
 

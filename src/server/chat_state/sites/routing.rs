@@ -294,6 +294,7 @@ impl Router<'_> {
             LoginEntry::Require { name, .. } | LoginEntry::Reset { name } => self.to_person(name),
             LoginEntry::SignedOn(_)
             | LoginEntry::Token { .. }
+            | LoginEntry::Settle { .. }
             | LoginEntry::Exchange { .. }
             | LoginEntry::Outdated => Route::Local,
         }

@@ -118,6 +118,7 @@ impl LogEngine {
             self.log.retire(step.now);
             return machines::follow_cluster(&mut self.log, core, (0, 0), step);
         }
+        self.pipeline.appender.founds_with_rules = core.settings.outside.is_some();
         count_founders(&mut self.log, core, step);
         note_signs_of_life(&mut self.log, core, step);
         check_ready(&self.storage, &self.log, core, step);
@@ -137,6 +138,7 @@ impl LogEngine {
         let is_leader = self.log.state() == ServerState::Leader;
         self.services.push.tick(self.storage.applied(), is_leader, step.now);
         if is_leader {
+            self.appender().found_rules(step);
             self.keep_time(core, step);
             settings::push::append_missing_choice(self, core, step);
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {

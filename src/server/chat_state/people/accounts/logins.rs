@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::ways_in::{Audited, WayIn};
 use super::{Account, KnownToken};
 use crate::domain::content::audit::Record;
-use crate::domain::content::login::Passwords;
+use crate::domain::content::login::{Meaning, Passwords};
 use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Subject};
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::people::People;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 
 /// The most tokens of an account from each [`Source`]. A further sign-on replaces the one that ends first.
@@ -80,6 +80,11 @@ pub(crate) enum LoginEntry {
     },
     Reset {
         name: Name,
+    },
+    /// See [`before_0_6`](super::before_0_6).
+    Settle {
+        name: Option<Name>,
+        meaning: Meaning,
     },
     /// From a server, for a browser that has followed its account from another site: the token `old` ends, and `new` takes its place.
     Exchange {
@@ -275,6 +280,9 @@ impl PeopleEditor<'_> {
                     }
                     Effect::Managed
                 })
+            }
+            (LoginEntry::Settle { name, meaning }, _) if is_admin && self.now.has_rules(V0_8) => {
+                self.settle_tokens(name.as_deref(), meaning)
             }
             _ => Err(Denial::needs(Role::Admin)),
         };
