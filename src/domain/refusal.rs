@@ -28,6 +28,8 @@ pub(crate) enum Cause {
     KeyInUse,
     NoTimer,
     UnknownEmoji,
+    /// Another room has the name or the title.
+    RoomExists,
     /// The room is archived.
     Archived,
     /// The account logs in at another site.

@@ -44,6 +44,7 @@ mod error;
 mod events;
 mod feed;
 mod files;
+mod form;
 mod hooks;
 mod inbox;
 mod jwt;
@@ -67,6 +68,8 @@ use call::{Call, decoded};
 use error::ApiError;
 pub(crate) use positions::LogSince;
 pub(crate) use seats::Seats;
+#[cfg(feature = "slack")]
+pub(crate) use slack::OpenSockets;
 
 /// The description for programs.
 const OPENAPI: &str = include_str!("api/openapi.json");
@@ -93,6 +96,18 @@ pub(crate) trait Server {
     /// The room that `#typed` means in a text for `reader`, who may read that room.
     #[cfg(feature = "slack")]
     fn room_named(&self, reader: &str, typed: &str) -> Option<String>;
+
+    /// Whether `user` is a member of `room`. The caller must have checked that its bot may see the room and the user.
+    #[cfg(feature = "slack")]
+    fn is_member(&self, user: &str, room: &str) -> bool;
+
+    /// The room and the index of the message that has `file`. The caller must check the right to that message.
+    #[cfg(feature = "slack")]
+    fn message_with(&self, file: u64) -> Option<(String, u64)>;
+
+    /// The connections of Socket Mode, for which an orderly stop waits.
+    #[cfg(feature = "slack")]
+    fn sockets(&self) -> &OpenSockets;
 
     /// The id that an imported user or room had at Slack.
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String>;
@@ -298,7 +313,7 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
-    let _ = (hooks::text_of(data, &Imported::new(), false), rooms::parse_change(data));
+    let _ = (hooks::text_of((data, ""), &Imported::new(), false), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     let _ = commands::Reply::parse(data, true);
     #[cfg(feature = "slack")]

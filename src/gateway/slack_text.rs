@@ -15,6 +15,8 @@ mod colour;
 #[cfg(feature = "slack")]
 mod controls;
 mod emoji;
+#[cfg(feature = "slack")]
+mod fields;
 mod mrkdwn;
 #[cfg(feature = "slack")]
 mod reported_emoji;
@@ -25,6 +27,8 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 
+#[cfg(feature = "slack")]
+pub(crate) use self::controls::own_label;
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};
@@ -164,10 +168,9 @@ fn block(block: &Value, names: &dyn Names) -> String {
         }
         "video" => {
             let address = if block["title_url"].is_null() { "video_url" } else { "title_url" };
-            join(
-                [link(&label_of("title"), &string(&block[address])), label_of("description")],
-                "\n",
-            )
+            let title = link(&label_of("title"), &string(&block[address]));
+            let origin = join(["author_name", "provider_name"].map(label_of), " · ");
+            join([title, label_of("description"), origin], "\n")
         }
         "button" if block["url"].is_string() => link(&label_of("text"), &string(&block["url"])),
         "button" => String::new(),

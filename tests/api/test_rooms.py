@@ -27,6 +27,28 @@ class Rooms(unittest.TestCase):
     def rooms(self, bot):
         return {room["name"]: room for room in bot.ask(self.servers[2], "GET", "rooms")[1]["rooms"]}
 
+    def test_a_changed_topic_is_set_and_a_fetched_one_changes_nothing(self):
+        owner, member, server = self.bot("decorator", "member"), self.bot("lodger", "member"), self.servers[1]
+
+        def patch(bot, key=None, **fields):
+            status = bot.ask(server, "PATCH", "rooms/salon", json.dumps(fields), key and {"Idempotency-Key": key})[0]
+            room = self.rooms(owner)["salon"]
+            return status, room["topic"], room["archived"]
+
+        self.assertEqual(owner.ask(server, "POST", "rooms", '{"title": "Salon", "topic": "tea"}')[0], 201)
+        self.assertEqual(patch(owner, topic=None), (204, "tea", False))
+        self.assertEqual(patch(member, "once", topic="coffee"), (204, "coffee", False))
+        self.assertEqual(patch(owner, topic=""), (204, None, False))
+        self.assertEqual(patch(member, "once", topic="coffee"), (204, None, False))
+        self.assertEqual(patch(member, topic="mine", archived=True), (403, None, False))
+        for wrong in (7, "x" * 1001):
+            self.assertEqual(patch(owner, topic=wrong, archived=True), (400, None, False))
+        self.assertEqual(patch(owner, topic="closed", archived=True), (204, "closed", True))
+        self.assertEqual(patch(owner, **self.rooms(owner)["salon"]), (204, "closed", True))
+        self.assertEqual(patch(owner, topic="still closed"), (403, "closed", True))
+        self.assertEqual(patch(owner, topic="open", archived=False), (204, "open", False))
+        self.assertEqual(owner.refusal(server, "PATCH", "rooms/no-salon", '{"topic": "tea"}'), (404, "NOT_FOUND"))
+
     def test_a_room_is_made_changed_listed_and_left(self):
         (one, two, _), admin, other = self.servers, self.bot("admin", "admin"), Bot(self.cluster, "other")
         new, key = json.dumps({"title": "Планы", "default": True}), {"Idempotency-Key": "a"}

@@ -10,7 +10,7 @@ import urllib.request
 from slack_bolt import App
 from slack_bolt.adapter.socket_mode import SocketModeHandler
 
-from tests.bots.team import CHAT, TeamCase
+from tests.bots.team import CHAT, TeamCase, error_of
 from tests.harness.bots import click
 from tests.harness.browser import DIRECT
 from tests.harness.servers import ROOT, listens, until
@@ -132,6 +132,28 @@ class Bolt(TeamCase):
         click(mika, "cafe", index, "order", "", "b", [{"id": "size", "group": "b", "value": "pot"}])
         wanted = {name: {"type": "static_select", "selected_option": chosen} for name, chosen in [("size", option), ("refill", None)]}
         self.assertEqual(until("the click has come", lambda: states), [{"b": wanted}])
+
+    def test_a_grouped_option_returns_as_it_was_sent_and_a_modal_is_refused_aloud(self):
+        bot, mika, seen = self.bot("restarter"), self.mika("racks"), []
+        app, label = App(client=self.slack(bot)), {"type": "plain_text", "text": "api", "emoji": True}
+
+        @app.action("restart")
+        def restart(ack, action, body, client):
+            ack()
+            seen.append((action["selected_option"], error_of(client.views_open, trigger_id=body["trigger_id"], view={"type": "modal"})))
+
+        app.event("member_joined_channel")(lambda: None)
+        self.connect(app, bot)
+        mika.ask("INVITE", room_id="racks", content={"user": "restarter"})
+        option = {"text": label, "value": "s1"}
+        group = {"label": label | {"text": "staging"}, "options": [option | {"description": label | {"text": "idle"}}]}
+        app.client.chat_postMessage(channel="racks", text="Which?", blocks=[{"type": "actions", "block_id": "b", "elements": [{"type": "static_select", "action_id": "restart", "option_groups": [group]}]}])
+        [message] = bot.ask(self.servers[0], "GET", "rooms/racks/messages")[1]["messages"]
+        self.assertEqual(message["controls"][0]["options"][0]["label"].split(), ["staging", "›", "api", "—", "idle"])
+        click(mika, "racks", message["id"], "restart", "s1", "b")
+        self.assertEqual(until("the click is handled", lambda: seen), [(option, "unknown_method")])
+        mika.heard()
+        self.assertEqual(mika.command_replies, ["This bot tried to open a form, but this chat cannot show the forms of bots."])
 
     def test_no_mention_is_missed_when_the_server_of_the_bot_is_killed(self):
         bot, seen = self.bot("listener"), {}

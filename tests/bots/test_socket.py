@@ -6,7 +6,7 @@ import struct
 import urllib.parse
 from contextlib import closing
 
-from tests.bots.team import TeamCase
+from tests.bots.team import TeamCase, error_of
 from tests.harness.servers import DEADLINE, until
 
 
@@ -75,6 +75,23 @@ class SocketMode(TeamCase):
         mika.say("three", "a")
         link = self.connect(bot, 1)
         self.assertEqual([link.text(), link.text()], ["two", "three"])
+
+    def test_an_orderly_stop_stores_the_position(self):
+        bot, mika = self.member("mover", "e")
+        link, server = self.connect(bot, 2), self.servers[2]
+        # Without a mention, the position is stored only every 30 s.
+        mika.say("one", "e")
+        self.assertEqual(link.text(), "one")
+        self.addCleanup(self.cluster.wait)
+        self.addCleanup(server.start)
+        self.addCleanup(server.process.wait)
+        server.process.terminate()
+        self.assertEqual(link.next(), "service_unavailable")
+        server.process.wait()
+        until("a server leads", lambda: error_of(self.slack(bot, self.servers[1].ip).apps_connections_open, app_token=bot.token) is None)
+        link = self.connect(bot, 1)
+        mika.say("two", "e")
+        self.assertEqual(link.text(), "two")
 
     def test_only_one_of_two_connections_gets_the_events(self):
         bot, mika = self.member("twin", "b")

@@ -124,6 +124,83 @@ class WebApi(TeamCase):
         self.assertEqual(slack.chat_postEphemeral(channel=channel, user=said["user"], text="psst", blocks=blocks)["warning"], "unavailable_button")
         until("it has come", lambda: mika.heard() and mika.command_replies == ["psst\n[Go: button not available]"])
 
+    def test_a_bot_creates_a_room_invites_pins_and_lists(self):
+        slack, other, mika = self.slack(self.bot("founder")), self.slack(self.bot("partner")), self.mika()
+        own, partner = slack.auth_test()["user_id"], other.auth_test()["user_id"]
+        public, private = (slack.conversations_create(name=name, is_private=is_private)["channel"] for name, is_private in [("inc-1", False), ("inc-2", True)])
+        self.assertEqual([(room["name"], room["is_private"], room["is_member"]) for room in (public, private)], [("inc-1", False, True), ("inc-2", True, True)])
+        other.conversations_join(channel=public["id"])
+        other.conversations_invite(channel=public["id"], users="URT0MIKAZ0")
+        slack.conversations_invite(channel=private["id"], users=["URT0MIKAZ0"])
+        direct = slack.chat_postMessage(channel="URT0MIKAZ0", text="hello")["channel"]
+
+        def rooms(client, **arguments):
+            pages = client.users_conversations(types="public_channel,private_channel,im", limit=1, **arguments)
+            return {room["id"] for page in pages for room in page["channels"]}
+
+        ours = {public["id"], private["id"], direct}
+        self.assertEqual([rooms(slack), rooms(slack, user=partner), rooms(other, user=own)], [ours, {public["id"]}, {public["id"]}])
+        self.assertLessEqual(ours, rooms(slack, user="URT0MIKAZ0"))
+
+        message = {"channel": private["id"], "timestamp": slack.chat_postMessage(channel=private["id"], text="status")["ts"]}
+        slack.pins_add(**message)
+        mika.ask("JOIN_ROOM", room_id="inc-2")
+        self.assertEqual(len(mika.ask("MARKED", room_id="inc-2")["content"]["messages"]), 1)
+        slack.reactions_add(name="eyes", **message)
+        self.assertEqual(slack.reactions_get(**message)["message"]["reactions"], [{"name": "eyes", "count": 1, "users": [own]}])
+        for word, call, arguments in [
+            ("name_taken", slack.conversations_create, {"name": "inc-1"}),
+            ("already_in_channel", slack.conversations_invite, {"channel": public["id"], "users": partner}),
+            ("cant_invite_self", slack.conversations_invite, {"channel": public["id"], "users": own}),
+            ("user_not_found", slack.conversations_invite, {"channel": private["id"], "users": [partner, "U0NOBODY"]}),
+            ("channel_not_found", other.conversations_invite, {"channel": private["id"], "users": own}),
+            ("channel_not_found", other.reactions_get, message),
+            ("channel_not_found", other.pins_remove, message),
+            ("already_pinned", slack.pins_add, message),
+            (None, slack.pins_remove, message),
+            ("no_pin", slack.pins_remove, message),
+        ]:
+            self.assertEqual(error_of(call, **arguments), word, arguments)
+
+        mika.ask("TEAM", content={"kind": "group", "name": "oncall", "members": ["mika", "founder"]})
+        [group] = slack.usergroups_list(include_users=True)["usergroups"]
+        self.assertEqual((group["handle"], group["users"]), ("oncall", [own, "URT0MIKAZ0"]))
+        self.assertEqual(slack.chat_postMessage(channel=public["id"], text=f"<!subteam^{group['id']}>")["message"]["text"], f"<!subteam^{group['id']}|@oncall>")
+
+    def test_an_uploaded_picture_is_copied_for_the_readers_of_its_block(self):
+        slack, reader = self.slack(self.bot("painter")), self.bot("viewer")
+        other, channel = self.slack(reader), slack.conversations_create(name="charts")["channel"]["id"]
+        file = slack.files_upload_v2(filename="load.svg", content="<svg/>")["file"]
+        self.assertEqual(slack.files_info(file=file["id"])["file"], file)
+        for unknown in (file["id"], "F99999999", "load.svg"):
+            self.assertEqual(error_of(other.files_info, file=unknown), "file_not_found")
+        for source in ({"id": file["id"]}, {"url": file["url_private"]}):
+            post = {"channel": channel, "text": "report", "blocks": [{"type": "image", "slack_file": source, "alt_text": "load"}]}
+            sent = slack.chat_postMessage(**post)
+            [copy] = sent["message"]["files"]
+            self.assertEqual((sent["warning"], other.files_info(file=copy["id"])["file"]["name"]), (None, "load.svg"))
+            self.assertEqual(reader.ask(self.servers[0], "GET", f"files/{int(copy['id'][1:])}")[1], b"<svg/>")
+            for refused in (other.chat_postMessage(**post), slack.chat_update(ts=sent["ts"], **post)):
+                self.assertEqual(refused["warning"], "ignored_image_slack_file")
+            self.assertNotIn("files", other.conversations_history(channel=channel)["messages"][0])
+
+    def test_an_update_of_attachments_keeps_the_rest_or_says_that_it_cannot(self):
+        bot = self.bot("reviser")
+        slack = self.slack(bot)
+        channel = slack.conversations_create(name="drafts")["channel"]["id"]
+        button = {"type": "button", "text": {"type": "plain_text", "text": "Stop"}}
+        blocks = [{"type": "section", "text": {"type": "mrkdwn", "text": "@here"}, "accessory": button}]
+        for first, warning, shown in [
+            ({"text": "a", "blocks": blocks, "link_names": False}, None, "\\@here\n[Stop]\n> done"),
+            ({"text": "Deploy"}, "text_not_kept", "> done"),
+            ({}, None, "> done"),
+        ]:
+            ts = slack.chat_postMessage(channel=channel, attachments=[{"text": "running", "fallback": "f"}], **first)["ts"]
+            answer = slack.chat_update(channel=channel, ts=ts, attachments=[{"text": "done", "fallback": "f"}])
+            self.assertEqual((answer["warning"], bot.texts(self.servers[0], "drafts")[-1]), (warning, shown))
+        self.mika("drafts")
+        self.assertIn("ignored_thread_ts", slack.chat_postEphemeral(channel=channel, user="URT0MIKAZ0", text="a", thread_ts=ts)["warning"])
+
     def test_an_ephemeral_message_is_only_for_a_member(self):
         slack, mika = self.slack(self.bot("whisperer")), self.mika("nook")
         self.cluster.add_user("absent", PASSWORD)

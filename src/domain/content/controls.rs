@@ -15,7 +15,7 @@ use crate::domain::{ChatText, Content, Index, Kind, Message};
 pub(crate) const CONTROLS_MAX: usize = 100;
 const OPTIONS_MAX: usize = 100;
 /// The longest label, id, value, address and text of a confirmation, in characters.
-const LABEL_CHARS_MAX: usize = 150;
+pub(crate) const LABEL_CHARS_MAX: usize = 150;
 const ID_CHARS_MAX: usize = 255;
 const VALUE_CHARS_MAX: usize = 2000;
 const URL_CHARS_MAX: usize = 3000;

@@ -45,6 +45,10 @@ pub struct Joined {
     pub read_until: Option<u64>,
 }
 
+/// The longest topic, in bytes.
+#[cfg(feature = "replicated-log")]
+pub(crate) const TOPIC_BYTES_MAX: usize = 1000;
+
 /// TOPIC: sets the topic of a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicChange {

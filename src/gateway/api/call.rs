@@ -21,6 +21,11 @@ pub(super) struct Call<'a, 'b, 'c> {
     pub(super) client: &'b mut Client<'a>,
 }
 
+/// The media type in the header `content_type`, in lower case and without parameters.
+pub(super) fn media_type_in(content_type: &str) -> String {
+    content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
+}
+
 impl<'a, 'b> Call<'a, 'b, '_> {
     /// The token in the header Authorization, or the one that stands for the JWT there.
     pub(super) fn token(&self) -> Result<Token, ApiError> {
@@ -64,10 +69,14 @@ impl<'a, 'b> Call<'a, 'b, '_> {
         if count as u64 > most { Err(too_large()) } else { bot.sit_down().map(|_| (bot, bytes)) }
     }
 
-    /// The media type of the body, in lower case and without parameters.
+    /// The header Content-Type, or an empty text.
+    pub(super) fn content_type(&self) -> &'b str {
+        self.head.header("content-type").unwrap_or_default()
+    }
+
+    /// The media type of the body.
     pub(super) fn media_type(&self) -> String {
-        let value = self.head.header("content-type").unwrap_or_default();
-        value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
+        media_type_in(self.content_type())
     }
 
     /// The header Idempotency-Key. An empty one is an error: a script has not set its variable.

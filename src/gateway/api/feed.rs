@@ -40,6 +40,9 @@ pub(super) struct Pending {
     commands: Vec<Command>,
     /// A joined room from which a moderator has removed the account.
     lost_room: Option<String>,
+    /// Whether the server is about to stop.
+    #[cfg(feature = "slack")]
+    must_end: bool,
     /// Present while the thread waits. So the pipe never has more than one byte, and a write cannot block.
     bell: Option<Arc<PipeWriter>>,
 }
@@ -49,6 +52,12 @@ impl Pending {
     pub(super) fn ring(&mut self) {
         // The reader of the pipe outlives the wait, so this does not fail.
         let _ = self.bell.take().map(|bell| (&*bell).write(&[0]));
+    }
+
+    #[cfg(feature = "slack")]
+    pub(super) fn ask_to_end(&mut self) {
+        self.must_end = true;
+        self.ring();
     }
 
     pub(super) fn note(&mut self, msg: &Message) {
@@ -133,6 +142,12 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.with_news(|news| std::mem::take(&mut news.commands))
     }
 
+    /// Whether the server is about to stop.
+    #[cfg(feature = "slack")]
+    pub(super) fn must_end(&self) -> bool {
+        self.with_news(|news| news.must_end)
+    }
+
     pub(super) fn take_lost_room(&mut self) -> Option<String> {
         self.with_news(|news| news.lost_room.take())
     }
@@ -151,6 +166,8 @@ impl<'a, 'b> Feed<'a, 'b> {
         let is_open = mail.is_open;
         let news = mail.news.get_or_insert_default();
         let is_idle = is_open && !(news.has_events && takes_events) && news.commands.is_empty();
+        #[cfg(feature = "slack")]
+        let is_idle = is_idle && !news.must_end;
         news.bell = is_idle.then(|| Arc::clone(&self.bell.1));
         drop(mail);
         if is_idle {

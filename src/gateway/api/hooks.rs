@@ -15,8 +15,7 @@ use serde_json::Value;
 
 use super::bot::Bot;
 use super::call::Call;
-use super::mentions;
-use super::{Answer, ApiError};
+use super::{Answer, ApiError, form, mentions};
 use crate::domain::Token;
 use crate::domain::content::reach::Missed;
 use crate::domain::input::json::{self, BODY_VALUES_MAX};
@@ -26,6 +25,9 @@ use crate::gateway::slack_text;
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::response::Response;
 use crate::system::text::decode;
+
+/// How many parts of a form are searched for the payload.
+const FIELDS_MAX: usize = 100;
 
 /// Answers a request whose path begins with [`PREFIX`].
 pub(super) fn serve(call: &mut Call) -> Answer {
@@ -66,9 +68,10 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
         found = call.client.server.webhook(name, &secret);
     }
     let (token, room) = found.ok_or_else(unknown)?;
+    let content_type = call.content_type();
     let (mut bot, body) = call.bot_and_body(token)?;
     let most = bot.client.facts().frame_bytes_max;
-    let text = text_with_names(&bot, body)?;
+    let text = text_with_names(&bot, body, content_type)?;
     // Markdown can be several times as long as its source, and posting makes copies.
     if text.len() > most {
         let reason = format!("as Markdown, a text has at most {most} bytes (--frame-bytes-max)");
@@ -82,10 +85,13 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
 }
 
 /// The message in `body`, with the names of imported people and rooms. No server is asked while a body is parsed, so that may happen twice.
-fn text_with_names(bot: &Bot, body: Vec<u8>) -> Result<String, ApiError> {
+fn text_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<String, ApiError> {
     let is_before_0_6 = bot.is_before_0_6();
-    let parse =
-        |imported| bot.client.seats.parse(&body, |body| text_of(body, &imported, is_before_0_6));
+    let parse = |imported| {
+        bot.client
+            .seats
+            .parse(&body, |body| text_of((body, content_type), &imported, is_before_0_6))
+    };
     let (text, ids) = parse(Imported::new())?;
     let imported = if ids.is_empty() { Imported::new() } else { bot.client.server.imported(ids) };
     if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
@@ -94,13 +100,15 @@ fn text_with_names(bot: &Bot, body: Vec<u8>) -> Result<String, ApiError> {
 /// The message in `body`, and the ids in it that `imported` lacks. Its media type is ignored: `curl -d` calls JSON a form.
 /// For a webhook from before version 0.6, `link_names` is an unknown field.
 pub(super) fn text_of(
-    body: &[u8],
+    (body, content_type): (&[u8], &str),
     imported: &Imported,
     is_before_0_6: bool,
 ) -> Result<(String, BTreeSet<SlackId>), ApiError> {
     let body = decode(body).unwrap_or_else(|_| loose::text(body));
+    let fields = form::fields(&body, content_type, FIELDS_MAX).unwrap_or_default();
+    let part = fields.iter().find(|(name, _)| name == "payload").map(|(_, payload)| &**payload);
     // Scripts do not always encode their form.
-    let unencoded = parse(body.strip_prefix("payload=").or_else(|| part(&body)).unwrap_or(&body));
+    let unencoded = parse(body.strip_prefix("payload=").or(part).unwrap_or(&body));
     let mut payload = unencoded.or_else(|error| {
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
         parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
@@ -116,13 +124,6 @@ pub(super) fn text_of(
         ));
     }
     Ok((text, ids))
-}
-
-/// The payload in a `form` of several parts, as `curl -F` sends it. Its first line is the boundary.
-fn part(form: &str) -> Option<&str> {
-    let boundary = form.lines().next().filter(|line| line.starts_with("--"))?;
-    let mut parts = form.split(boundary).filter_map(|part| part.split_once("\n\n"));
-    parts.find(|(head, _)| head.contains(" name=\"payload\"")).map(|(_, payload)| payload)
 }
 
 /// The object in `json`, which may be [loose].
@@ -141,7 +142,7 @@ mod tests {
     use super::*;
 
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
-        Ok(super::text_of(body, &Imported::new(), false)?.0)
+        Ok(super::text_of((body, ""), &Imported::new(), false)?.0)
     }
     use crate::system::text::tests::as_saved;
 

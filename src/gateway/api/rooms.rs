@@ -9,13 +9,29 @@ use super::{Answer, ApiError, json};
 use crate::domain::content::membership::{Listing, RoomChange};
 use crate::domain::content::{
     ClusterStatus, Follow, HistoryRequest, ListedRoom, People, RoomList, RoomStatus, StatusRequest,
+    TOPIC_BYTES_MAX, TopicChange,
 };
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::domain::{Kind, Message};
+use crate::gateway::web::response::Response;
 use crate::system::text::decode;
 
-/// What a request can set.
+/// What a request can set with a ROOM.
 const FIELDS: [&str; 5] = ["title", "description", "private", "archived", "default"];
+
+/// What a request wants a room to be.
+pub(super) struct Wanted {
+    change: RoomChange,
+    topic: Option<String>,
+}
+
+impl Wanted {
+    /// Takes out what must follow the ROOM: the topic, and with it the archiving, after which nobody could set a topic.
+    fn take_topic(&mut self) -> Option<(String, bool)> {
+        let topic = self.topic.take()?;
+        Some((topic, self.change.archived.take_if(|archived| *archived).is_some()))
+    }
+}
 
 pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = StatusRequest { after: call.text("after")? };
@@ -73,6 +89,21 @@ impl Bot<'_, '_> {
         Ok(list.rooms.pop().unwrap_or_default())
     }
 
+    /// Does `work` while the bot's session is in `room`. Entering makes the room if there is none.
+    pub(super) fn inside<T>(
+        &mut self,
+        room: &str,
+        work: impl FnOnce(&mut Self) -> Result<T, ApiError>,
+    ) -> Result<T, ApiError> {
+        let request = |kind| Message::of(kind, "").in_room(room);
+        self.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
+        let outcome = work(self);
+        if self.ask(request(Kind::LeaveRoom)).is_err() {
+            self.client.log_out();
+        }
+        outcome
+    }
+
     /// The topic of `room`, and the number of its messages.
     pub(super) fn room_status(&mut self, room: &str) -> Result<RoomStatus, ApiError> {
         let status: ClusterStatus =
@@ -90,7 +121,7 @@ pub(super) fn one(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
 }
 
 /// The change in `body`, which is JSON whatever its media type.
-pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
+pub(super) fn parse_change(body: &[u8]) -> Result<Wanted, ApiError> {
     let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
     let body = parse(text.as_bytes(), BODY_VALUES_MAX)
         .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
@@ -106,18 +137,22 @@ pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
     if let Some((name, _)) = fields.iter().find(asks_for_private).filter(|_| lacks_private) {
         return Err(ApiError::invalid(format!("there is no field {name:?}; use private")));
     }
-    fields.retain(|name, _| FIELDS.contains(&&**name));
-    serde_json::from_value(fields.into()).map_err(|_| {
+    let mistyped = |_| {
         ApiError::invalid(
-            "title and description are strings; private, archived and default are booleans",
+            "title, description and topic are strings; private, archived and default are booleans",
         )
-    })
+    };
+    let topic: Option<String> =
+        serde_json::from_value(fields.remove("topic").unwrap_or_default()).map_err(mistyped)?;
+    if topic.as_ref().is_some_and(|topic| topic.len() > TOPIC_BYTES_MAX) {
+        return Err(ApiError::invalid(format!("a topic has at most {TOPIC_BYTES_MAX} bytes")));
+    }
+    fields.retain(|name, _| FIELDS.contains(&&**name));
+    Ok(Wanted { change: serde_json::from_value(fields.into()).map_err(mistyped)?, topic })
 }
 
 /// The bot of `call`, and its body.
-fn change_of<'a, 'b>(
-    call: &'b mut Call<'a, '_, '_>,
-) -> Result<(Bot<'a, 'b>, RoomChange), ApiError> {
+fn change_of<'a, 'b>(call: &'b mut Call<'a, '_, '_>) -> Result<(Bot<'a, 'b>, Wanted), ApiError> {
     let media_type = call.media_type();
     let (bot, body) = call.bot_and_body(call.token()?)?;
     must_be_single(&media_type)?;
@@ -126,21 +161,69 @@ fn change_of<'a, 'b>(
 }
 
 pub(super) fn make(call: &mut Call) -> Result<Answer, ApiError> {
-    let key = call.key()?;
-    let (mut bot, wanted) = change_of(call)?;
-    let key = key.map(|key| bot.keyed(key, &["room", &json!(wanted).to_string()]));
+    let (key, change) = (call.key()?, Change::of(call)?);
+    let (mut bot, mut wanted) = change_of(call)?;
+    let key = key.map(|key| bot.keyed(key, &["room", &json!(wanted.change).to_string()]));
     let id = key.map_or_else(new_id, |key| key.with(&new_id()));
+    wanted.topic.take_if(|topic| topic.is_empty());
+    let topic = wanted.take_topic();
     // This server chooses the name, so it must know the rooms that were just made at another one.
     bot.catch_up()?;
-    let ack = bot.ask(Message::of(Kind::Room, "").with_id(id).with_content(&wanted))?;
-    Ok(json(201, &json!({ "name": ack.room_id })).into())
+    let room =
+        bot.ask(Message::of(Kind::Room, "").with_id(id).with_content(&wanted.change))?.room_id;
+    if let Some(topic) = topic {
+        set_topic(&change, &mut bot, &room, topic)?;
+    }
+    Ok(json(201, &json!({ "name": room })).into())
 }
 
 pub(super) fn change(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
-    let (mut bot, wanted) = change_of(call)?;
-    let request = Message::of(Kind::Room, "").in_room(bot.room(room)?).with_content(&wanted);
-    change.make(&mut bot, request, &json!(wanted).to_string())
+    let (mut bot, mut wanted) = change_of(call)?;
+    let room = bot.room(room)?;
+    // A member who is no moderator may set the topic, and nothing else.
+    let is_only_topic = wanted.change == RoomChange::default();
+    let Some(topic) = wanted.take_topic() else {
+        return send(&change, &mut bot, &room, &wanted.change);
+    };
+    if !is_only_topic {
+        send(&change, &mut bot, &room, &wanted.change)?;
+    }
+    set_topic(&change, &mut bot, &room, topic)?;
+    Ok(Response::empty().into())
+}
+
+fn send(
+    change: &Change,
+    bot: &mut Bot,
+    room: &str,
+    wanted: &RoomChange,
+) -> Result<Answer, ApiError> {
+    let request = Message::of(Kind::Room, "").in_room(room).with_content(wanted);
+    change.make(bot, request, &json!(wanted).to_string())
+}
+
+/// Sets the topic of `room` to `text` if that is a change, and then `archives` the room.
+fn set_topic(
+    change: &Change,
+    bot: &mut Bot,
+    room: &str,
+    (text, archives): (String, bool),
+) -> Result<(), ApiError> {
+    bot.catch_up()?;
+    // Entering would make a room that does not exist.
+    bot.outline(room)?;
+    // A fetched room has its topic, also where nobody may set one.
+    if bot.room_status(room)?.topic.unwrap_or_default().text != text {
+        let about = json!({ "topic": text }).to_string();
+        let request =
+            Message::of(Kind::Topic, "").in_room(room).with_content(&TopicChange { text });
+        bot.inside(room, |bot| change.make(bot, request, &about))?;
+    }
+    if archives {
+        send(change, bot, room, &RoomChange { archived: Some(true), ..RoomChange::default() })?;
+    }
+    Ok(())
 }
 
 pub(super) fn join(call: &mut Call, room: &str) -> Result<Answer, ApiError> {

@@ -14,13 +14,17 @@ mod channels;
 mod chat;
 mod clicks;
 mod envelopes;
+mod exactly;
 mod failure;
 mod files;
-mod form;
+mod groups;
 mod history;
 mod ids;
 mod members;
+mod modals;
 mod mrkdwn;
+mod open_sockets;
+mod pins;
 mod responses;
 mod socket;
 mod ticket;
@@ -36,14 +40,15 @@ use serde_json::Value;
 use self::arguments::Arguments;
 use self::failure::{Failure, Outcome};
 use self::ids::Ids;
+pub(crate) use self::open_sockets::OpenSockets;
 use super::bot::Bot;
 use super::call::{Call, token_in, unread};
 use super::{Answer, json};
 
 /// What `auth.test` reports. A token has the rights of its account, whatever the scope.
-const SCOPES: &str = "app_mentions:read,channels:history,channels:read,chat:write,commands,connections:write,files:write,\
-    groups:history,groups:read,im:history,im:read,im:write,mpim:history,mpim:read,mpim:write,reactions:read,reactions:write,\
-    team:read,users:read";
+const SCOPES: &str = "app_mentions:read,channels:history,channels:manage,channels:read,chat:write,commands,connections:write,\
+    files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write,mpim:history,mpim:read,mpim:write,\
+    pins:write,reactions:read,reactions:write,team:read,usergroups:read,users:read";
 /// The longest body of a request that has its token in the body, in bytes. Anybody can send such a request.
 const ANONYMOUS_BYTES_MAX: u64 = 64 * 1024;
 
@@ -79,11 +84,15 @@ fn handler_of(method: &str) -> Option<Handler> {
         "users.info" => users::info,
         "bots.info" => users::bot,
         "users.list" => users::list,
+        "users.conversations" => channels::of_user,
+        "usergroups.list" => groups::list,
         "conversations.list" => channels::list,
+        "conversations.create" => channels::create,
         "conversations.info" => channels::info,
         "conversations.open" => channels::open,
         "conversations.setTopic" => channels::set_topic,
         "conversations.members" => members::list,
+        "conversations.invite" => members::invite,
         "conversations.join" => members::join,
         "conversations.leave" => members::leave,
         "conversations.history" => history::of_channel,
@@ -95,9 +104,14 @@ fn handler_of(method: &str) -> Option<Handler> {
         "chat.delete" => chat::delete,
         "reactions.add" => |method| chat::react(method, false),
         "reactions.remove" => |method| chat::react(method, true),
+        "reactions.get" => chat::reactions,
+        "pins.add" => |method| pins::set(method, false),
+        "pins.remove" => |method| pins::set(method, true),
+        "files.info" => files::info,
         "files.getUploadURLExternal" => files::reserve,
         "files.completeUploadExternal" => files::share,
         "apps.connections.open" => socket::address,
+        "views.open" | "dialog.open" => modals::refuse,
         _ => return None,
     })
 }
@@ -133,17 +147,17 @@ fn base_of(call: &Call) -> String {
 fn call_method(call: &mut Call, name: &str) -> Outcome<Value> {
     let unknown = || Failure::new("unknown_method", "Roundtable does not have this method");
     let handler = handler_of(name).ok_or_else(unknown)?;
-    let (base, query, media_type) = (base_of(call), &call.head.query, call.media_type());
+    let (base, query, content_type) = (base_of(call), &call.head.query, call.content_type());
     let (bot, args) = if call.bearer().is_ok() {
         let (bot, body) = call.bot_and_body(call.token()?)?;
         let args =
-            bot.client.seats.parse(&body, |body| Arguments::parse(query, &media_type, body))?;
+            bot.client.seats.parse(&body, |body| Arguments::parse(query, content_type, body))?;
         (bot, args)
     } else {
         let mut body = Vec::new();
         call.body.take(ANONYMOUS_BYTES_MAX + 1).read_to_end(&mut body).map_err(unread)?;
         let fits = body.len() as u64 <= ANONYMOUS_BYTES_MAX;
-        let parse = |body: &[u8]| Arguments::parse(query, &media_type, body);
+        let parse = |body: &[u8]| Arguments::parse(query, content_type, body);
         let args = fits.then(|| call.client.seats.parse(&body, parse)).transpose()?;
         let advice = "send the token as `Authorization: Bearer TOKEN`, or in a body of up to 64 KiB; a URL must not have it";
         let missing = || Failure::new("not_authed", advice);
@@ -175,5 +189,5 @@ pub(super) fn play(data: &[u8]) {
         str::to_string,
         |name| Some(name.into()),
     );
-    form::play(data);
+    super::form::play(data);
 }

@@ -2,19 +2,22 @@
 //!
 //! ```text
 //!   blocks ──▶ labels in place of controls and of unknown elements ──▶ Markdown ──▶ the line of each control
+//!      └─────▶ a warning for each field that the chat does not show
 //! ```
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::controls::{control_of, label_of};
+use super::controls::{control_of, label_of, options_of};
+pub(crate) use super::fields::PICTURE_IGNORED;
+use super::fields::{Omissions, word_of};
 use super::{Imported, SlackId, kind, label_element, list, string, webhook};
 use crate::domain::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
 
 /// Precedes the label of a control during the conversion. Unicode reserves this code point for the internal use of programs.
 const MARK: char = '\u{fdd2}';
-/// The blocks and elements that Markdown shows in full.
+/// The blocks and elements that become Markdown.
 const SHOWN: [&str; 10] = [
     "rich_text",
     "markdown",
@@ -27,9 +30,18 @@ const SHOWN: [&str; 10] = [
     "image",
     "video",
 ];
-/// The most warnings of a message, and the most characters of a type in one.
-const WARNINGS_MAX: usize = 20;
-const TYPE_CHARS_MAX: usize = 40;
+/// The most warnings about the content of a message. That is more than all of Slack's types and fields together can cause.
+const WARNINGS_MAX: usize = 100;
+
+/// What becomes of the buttons and menus of a message.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Controls {
+    Whole,
+    /// Without the groups and descriptions of options.
+    Short,
+    /// Marked as not available.
+    Marked,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct BotMessage {
@@ -39,23 +51,50 @@ pub(crate) struct BotMessage {
     pub(crate) warnings: BTreeSet<String>,
     /// The ids for which no name was given.
     pub(crate) unknown: BTreeSet<SlackId>,
+    /// The id or the address of each uploaded picture that its blocks show.
+    pub(crate) pictures: Vec<String>,
 }
 
 impl BotMessage {
     /// Converts `payload`. Unless the message `takes_controls`, they are marked as unavailable.
     pub(crate) fn of(payload: &Value, names: &Imported, takes_controls: bool) -> Self {
+        let convert = |controls| Self::convert(payload, names, controls);
+        let mut message = convert(if takes_controls { Controls::Whole } else { Controls::Marked });
+        if !message.fits() {
+            message = convert(Controls::Short);
+        }
+        if !message.fits() {
+            message = convert(Controls::Marked);
+            message.warnings.insert("controls_too_large".into());
+        }
+        let Omissions { mut warnings, pictures } = Omissions::of(payload);
+        warnings.append(&mut message.warnings);
+        Self { warnings: warnings.into_iter().take(WARNINGS_MAX).collect(), pictures, ..message }
+    }
+
+    /// An EDIT must have room for the text and the panel.
+    fn fits(&self) -> bool {
+        self.panel.as_ref().is_none_or(|panel| {
+            panel.check().is_ok()
+                && json!(self.text).to_string().len() + panel.bytes() <= 2 * PANEL_BYTES_MAX - 1024
+        })
+    }
+
+    fn convert(payload: &Value, names: &Imported, mode: Controls) -> Self {
         let mut source = payload.clone();
         remove_marks(&mut source);
         let mut sorter = Sorter {
             names,
-            takes_controls,
+            mode,
             controls: Vec::new(),
             warnings: BTreeSet::new(),
             unknown: BTreeSet::new(),
             ids: 0,
         };
         let shown = sorter.message(&mut source);
-        let (marked, mut unknown) = webhook::convert(&shown, names, true);
+        // As at Slack, a bare `@name` is a mention only in a block, unless the message says otherwise.
+        let linking = webhook::link_names(payload).map_or((false, true), |links| (links, links));
+        let (marked, mut unknown) = webhook::convert(&shown, names, linking);
         unknown.append(&mut sorter.unknown);
         let Sorter { mut controls, mut warnings, .. } = sorter;
         let lines = marked
@@ -63,25 +102,15 @@ impl BotMessage {
             .zip(0..)
             .flat_map(|(line, number)| line.matches(MARK).map(move |_| number));
         controls.iter_mut().zip(lines).for_each(|(control, line)| control.line = Some(line));
-        let text = marked.replace(MARK, "");
-        if controls.is_empty() {
-            return Self { text, panel: None, warnings, unknown };
-        }
-        let source = json!({ "text": source["text"], "blocks": source["blocks"], "attachments": source["attachments"] });
-        let mut panel = Panel { controls, source: Some(source.to_string()) };
-        if panel.bytes() > PANEL_BYTES_MAX {
-            panel.source = None;
-            warnings.insert("blocks_not_stored".into());
-        }
-        // An EDIT must have room for both.
-        if panel.check().is_err()
-            || json!(text).to_string().len() + panel.bytes() > 2 * PANEL_BYTES_MAX - 1024
-        {
-            let mut plain = Self::of(payload, names, false);
-            plain.warnings.insert("controls_too_large".into());
-            return plain;
-        }
-        Self { text, panel: Some(panel.into()), warnings, unknown }
+        let panel = (!controls.is_empty()).then(|| {
+            let mut panel = Panel { controls, source: Some(source.to_string()) };
+            if panel.bytes() > PANEL_BYTES_MAX {
+                panel.source = None;
+                warnings.insert("blocks_not_stored".into());
+            }
+            panel.into()
+        });
+        Self { text: marked.replace(MARK, ""), panel, warnings, unknown, pictures: Vec::new() }
     }
 }
 
@@ -115,7 +144,7 @@ fn objects<'a>(value: &'a mut Value, field: &str) -> impl Iterator<Item = &'a mu
 /// Sorts elements into controls, text, and what the chat lacks. Each method returns what Markdown should show.
 struct Sorter<'a> {
     names: &'a Imported,
-    takes_controls: bool,
+    mode: Controls,
     controls: Vec<Control>,
     warnings: BTreeSet<String>,
     /// The ids in confirmations that `names` lacks.
@@ -135,7 +164,7 @@ impl Sorter<'_> {
         }
         let attachments: Vec<_> =
             objects(source, "attachments").map(|attachment| self.attachment(attachment)).collect();
-        json!({ "text": source["text"], "mrkdwn": source["mrkdwn"], "link_names": source["link_names"], "blocks": blocks, "attachments": attachments })
+        json!({ "text": source["text"], "mrkdwn": source["mrkdwn"], "blocks": blocks, "attachments": attachments })
     }
 
     fn attachment(&mut self, attachment: &mut Value) -> Value {
@@ -207,20 +236,23 @@ impl Sorter<'_> {
             return Some(element.clone());
         }
         self.id_of(element, "action_id");
+        let mut omitted = BTreeSet::new();
+        let options = options_of(element, self.mode == Controls::Whole, &mut omitted);
         let markdown = |text: &Value| {
-            let (converted, unknown) =
-                webhook::convert(&json!({ "blocks": [{ "text": text }] }), self.names, true);
+            let section = json!({ "blocks": [{ "text": text }] });
+            let (converted, unknown) = webhook::convert(&section, self.names, (true, true));
             self.unknown.extend(unknown);
             converted
         };
-        let reason = match control_of(element, group, markdown) {
+        let reason = match control_of(element, group, options, markdown) {
             None => "unsupported",
-            Some(_) if !self.takes_controls => "unavailable",
+            Some(_) if self.mode == Controls::Marked => "unavailable",
             Some(control) if control.check().is_err() || self.controls.len() == CONTROLS_MAX => {
                 "invalid"
             }
             Some(control) => {
                 self.controls.push(control);
+                self.warnings.append(&mut omitted);
                 return None;
             }
         };
@@ -229,14 +261,8 @@ impl Sorter<'_> {
 
     /// The mark for `element`, such as `[Due date: datepicker not available]`.
     fn lacking(&mut self, element: &Value, reason: &str) -> Value {
-        let name: String = kind(element)
-            .chars()
-            .filter(|c| c.is_ascii_alphanumeric() || *c == '_')
-            .take(TYPE_CHARS_MAX)
-            .collect();
-        if self.warnings.len() < WARNINGS_MAX {
-            self.warnings.insert(format!("{reason}_{name}"));
-        }
+        let name = word_of(kind(element));
+        self.warnings.insert(format!("{reason}_{name}"));
         let label =
             ["label", "placeholder", "text"].into_iter().find_map(|field| element.get(field));
         let label = label.map_or_else(String::new, |label| label_of(label) + ": ");
@@ -256,7 +282,7 @@ mod tests {
     fn each_control_has_a_line_and_nothing_is_lost_silently() {
         let menu = json!({ "type": "static_select", "option_groups": [{ "options": [{ "text": plain("S"), "value": "s" }] }] });
         let link = json!({ "type": "button", "text": plain("Log"), "url": "https://a.example" });
-        let payload = json!({ "link_names": false, "blocks": [
+        let payload = json!({ "blocks": [
             { "type": "section", "text": { "type": "mrkdwn", "text": "@here\u{fdd2}\nlunch" }, "accessory": button(":taco: @here") },
             { "type": "actions", "elements": [button("Yes"), link, { "type": "datepicker" }, menu, button("")] },
             { "type": "input", "label": plain("Why") },
@@ -277,6 +303,39 @@ mod tests {
                 "unsupported_input"
             ]
         );
+    }
+
+    #[test]
+    fn link_names_decides_about_bare_names_and_its_absence_leaves_them_to_blocks() {
+        let section = json!({ "type": "section", "text": { "type": "mrkdwn", "text": "@here" } });
+        for (link_names, shown) in [
+            (json!(null), "@here\n> \\@bob"),
+            (json!(true), "@here\n> @bob"),
+            (json!(false), "\\@here\n> \\@bob"),
+        ] {
+            let payload = json!({ "link_names": link_names, "blocks": [section], "attachments": [{ "text": "@bob" }] });
+            assert_eq!(BotMessage::of(&payload, &Imported::new(), true).text, shown);
+        }
+    }
+
+    #[test]
+    fn a_menu_without_space_for_groups_or_descriptions_still_works_and_says_so() {
+        let both = ["ignored_option_description", "ignored_option_group_label"];
+        for (menus, chars, warnings) in
+            [(1, 40, &[][..]), (1, 60, &both[..1]), (1, 75, &both[1..]), (3, 40, &both)]
+        {
+            let [group, own, more] = ["g", "o", "d"].map(|letter| letter.repeat(chars));
+            let more = if chars == 75 { "d" } else { &more };
+            let option = json!({ "text": plain(&own), "description": plain(more), "value": "v" });
+            let menu = json!({ "type": "static_select", "option_groups": [{ "label": plain(&group), "options": vec![option; 80] }] });
+            let payload =
+                json!({ "blocks": [{ "type": "actions", "elements": vec![menu; menus] }] });
+            let mut message = BotMessage::of(&payload, &Imported::new(), true);
+            message.warnings.remove("blocks_not_stored");
+            assert_eq!(Vec::from_iter(message.warnings), warnings, "{menus} {chars}");
+            let label = &message.panel.unwrap().controls[0].options[0].label;
+            assert_eq!(super::super::own_label(label), own);
+        }
     }
 
     #[test]

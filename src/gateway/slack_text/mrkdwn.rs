@@ -211,7 +211,7 @@ impl<'a> Reference<'a> {
     }
 }
 
-fn is_address(target: &str) -> bool {
+pub(super) fn is_address(target: &str) -> bool {
     target.split_once(':').is_some_and(|(scheme, rest)| {
         let is_scheme = !scheme.is_empty() && scheme.bytes().all(|c| c.is_ascii_alphanumeric());
         is_scheme

@@ -85,16 +85,22 @@ impl Names for Webhook<'_> {
 
 /// The [`markdown`] of `payload`, and the ids in it that `imported` lacks.
 pub(crate) fn of_webhook(payload: &Value, imported: &Imported) -> (String, BTreeSet<SlackId>) {
-    convert(payload, imported, false)
+    let links_names = link_names(payload).unwrap_or(true);
+    convert(payload, imported, (links_names, false))
 }
 
-/// The same, with a choice of [`Names::links_names_in_blocks`].
+/// The field `link_names`, if `payload` has it.
+pub(super) fn link_names(payload: &Value) -> Option<bool> {
+    let given = Some(&payload["link_names"]).filter(|given| !given.is_null())?;
+    Some(!matches!(&*string(given), "0" | "false"))
+}
+
+/// The same as [`of_webhook`], with a choice of [`Names::links_names`] and [`Names::links_names_in_blocks`].
 pub(super) fn convert(
     payload: &Value,
     imported: &Imported,
-    links_names_in_blocks: bool,
+    (links_names, links_names_in_blocks): (bool, bool),
 ) -> (String, BTreeSet<SlackId>) {
-    let links_names = !matches!(&*string(&payload["link_names"]), "0" | "false");
     let names =
         Webhook { imported, unknown: RefCell::default(), links_names, links_names_in_blocks };
     // With U+0001 a text could pose as an invitation, or name a file.

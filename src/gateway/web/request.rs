@@ -178,8 +178,13 @@ impl Head {
             goes_on_after_body,
             api_headers: API_HEADERS.map(|name| {
                 let values = headers.0.iter().filter(|it| it.name.eq_ignore_ascii_case(name));
-                // No two values become the same text.
-                values.map(|it| it.value.trim_ascii().escape_ascii().to_string()).next_back()
+                let value = values.map(|header| header.value.trim_ascii()).next_back()?;
+                Some(match name {
+                    // Its parameters may stand in quotation marks.
+                    "content-type" => String::from_utf8_lossy(value).into(),
+                    // No two values become the same text.
+                    _ => value.escape_ascii().to_string(),
+                })
             }),
             expects_continue: is_new && headers.has("expect", "100-continue"),
             if_range: headers.all("if-range").next().map(String::from),

@@ -133,6 +133,7 @@ impl Denial {
             Self::Site(_) => Cause::Sites,
             Self::KeyInUse => Cause::KeyInUse,
             Self::NoTimer => Cause::NoTimer,
+            Self::RoomExists => Cause::RoomExists,
             _ => Cause::Other,
         }
     }

@@ -116,6 +116,27 @@ impl Server for ApiLink<'_> {
         })
     }
 
+    #[cfg(feature = "slack")]
+    fn is_member(&self, user: &str, room: &str) -> bool {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            node.log_engine()
+                .is_some_and(|engine| engine.storage.rights().members(room).contains(user))
+        })
+    }
+
+    #[cfg(feature = "slack")]
+    fn message_with(&self, file: u64) -> Option<(String, u64)> {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            let (room, index) = node.log_engine()?.storage.files.file(file)?.message()?;
+            Some((room.into(), index))
+        })
+    }
+
+    #[cfg(feature = "slack")]
+    fn sockets(&self) -> &crate::gateway::api::OpenSockets {
+        &self.shell.sockets
+    }
+
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String> {
         self.shell.step_in_turn(self.conn, |node, _| {
             Overview(&node.log_engine()?.storage).id_at_slack(named, name)

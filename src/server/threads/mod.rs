@@ -28,7 +28,7 @@
 //! its own threads: `log-reader` reads old records and encodes snapshots, a `hasher` hashes passwords. Election
 //! messages go through a channel to their own thread.
 //!
-//! **Stop.** In the designs with one order, a leader first hands over leadership, and waits at most a second for its
+//! **Stop.** The sockets of bots first store their positions. In the designs with one order, a leader then hands over leadership, and waits at most a second for its
 //! successor. Then clients are notified, the stop channel is closed, a connection wakes `tcp-accept`, and the sockets
 //! are shut down. All threads that step are joined, `log-reader` too. The `log-writer` writes and syncs the rest, and
 //! the `trace-writer` ends last. A panic, a failed sync or a server id in use stops the node in the same way, with an
@@ -174,6 +174,8 @@ pub(super) struct Shell {
     irc: IrcGateway,
     #[cfg(feature = "web")]
     pub(super) web: WebGateway,
+    #[cfg(feature = "slack")]
+    sockets: crate::gateway::api::OpenSockets,
     #[cfg(all(feature = "replicated-log", feature = "web"))]
     pub(super) uploads: Mutex<Option<Arc<super::workers::files::Kept>>>,
 }
@@ -233,6 +235,8 @@ impl ServerNode {
             irc,
             #[cfg(feature = "web")]
             web,
+            #[cfg(feature = "slack")]
+            sockets: crate::gateway::api::OpenSockets::default(),
             #[cfg(all(feature = "replicated-log", feature = "web"))]
             uploads: Mutex::default(),
         });
@@ -308,6 +312,8 @@ impl RunningServer {
     /// Stops everything in order. See the module documentation.
     pub fn stop(self) {
         let Self { shell, threads, log_threads, trace_threads, address, irc_address } = self;
+        #[cfg(feature = "slack")]
+        shell.sockets.end_all();
         shell.hand_over();
         shell.drain();
         shell.step(|node, step| node.stop(step));

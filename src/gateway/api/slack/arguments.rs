@@ -4,7 +4,8 @@ use serde_json::{Map, Value};
 
 use super::failure::{Failure, Outcome};
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
-use crate::gateway::api::call::decoded;
+use crate::gateway::api::call::{decoded, media_type_in};
+use crate::gateway::api::form::fields;
 use crate::system::text::decode;
 
 /// The most fields of a form or a query.
@@ -37,16 +38,10 @@ fn form(text: &str) -> Outcome<Map<String, Value>> {
     }))
 }
 
-/// The form that `curl -F` sends. Its first line is the boundary.
-fn parts(text: &str) -> Outcome<Map<String, Value>> {
-    let malformed = || bad_form("a part of the form has no name");
-    let boundary = text.lines().next().filter(|line| line.len() > 2).ok_or_else(malformed)?;
-    let parts = text.split(boundary).skip(1).take_while(|part| !part.starts_with("--"));
-    limited(parts.map(|part| {
-        let (head, value) = part.split_once("\n\n").ok_or_else(malformed)?;
-        let name = head.split_once(" name=\"").and_then(|(_, rest)| rest.split_once('"'));
-        Ok((name.ok_or_else(malformed)?.0.into(), value.strip_suffix('\n').unwrap_or(value).into()))
-    }))
+fn parts(text: &str, content_type: &str) -> Outcome<Map<String, Value>> {
+    let fields = fields(text, content_type, FIELDS_MAX + 1);
+    let fields = fields.map_err(|error| bad_form(&error.to_string()))?;
+    limited(fields.into_iter().map(|(name, value)| Ok((name, value.into()))))
 }
 
 /// The object in `text`.
@@ -60,13 +55,14 @@ pub(super) fn object(text: &[u8]) -> Outcome<Map<String, Value>> {
 
 impl Arguments {
     /// A token in the `query` does not count: proxies write URLs into their logs.
-    pub(super) fn parse(query: &str, media_type: &str, body: &[u8]) -> Outcome<Self> {
+    pub(super) fn parse(query: &str, content_type: &str, body: &[u8]) -> Outcome<Self> {
         let body = decode(body).map_err(|_| Failure::new("invalid_charset", "use UTF-8"))?;
         let mut all = form(query)?;
         all.remove("token");
-        all.extend(match media_type {
+        let media_type = media_type_in(content_type);
+        all.extend(match &*media_type {
             _ if body.trim().is_empty() => Map::new(),
-            "multipart/form-data" => parts(&body)?,
+            "multipart/form-data" => parts(&body, content_type)?,
             // `curl -d` calls JSON a form.
             _ if media_type == "application/json" || body.starts_with('{') => {
                 object(body.as_bytes())?
@@ -74,6 +70,15 @@ impl Arguments {
             _ => form(&body)?,
         });
         Ok(Self(all))
+    }
+
+    /// Takes from `former` each of `names` that is absent here.
+    pub(super) fn complete(&mut self, former: &Self, names: &[&str]) {
+        for name in names {
+            if let Some(value) = former.0.get(*name).filter(|_| self.text(name).is_none()) {
+                self.0.insert((*name).into(), value.clone());
+            }
+        }
     }
 
     /// An empty argument counts as absent.

@@ -1,4 +1,4 @@
-//! `conversations.list`, `conversations.info`, `conversations.open` and `conversations.setTopic`.
+//! The methods that list, describe, create and open conversations, and `conversations.setTopic`.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,11 @@ use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::Ids;
 use super::mrkdwn::escaped;
-use crate::domain::content::membership::Listing;
+use crate::domain::content::membership::{Listing, RoomChange};
 use crate::domain::content::{ListedRoom, RoomList, Topic, TopicChange};
 use crate::domain::ids::{conversation, partner, partners};
-use crate::domain::{Kind, Message};
-use crate::gateway::api::ApiError;
-use crate::gateway::api::bot::{Bot, content_of};
+use crate::domain::{Cause, Kind, Message};
+use crate::gateway::api::bot::content_of;
 use crate::gateway::slack_text::with_names;
 
 /// The room in which the page and the terminal begin. A new chat lacks it until a person or a bot joins it or posts there.
@@ -83,21 +82,6 @@ impl Method<'_, '_> {
         }
     }
 
-    /// Does `work` while the bot's session is in `room`. Entering makes the room if there is none.
-    pub(super) fn inside<T>(
-        &mut self,
-        room: &str,
-        work: impl FnOnce(&mut Bot) -> Result<T, ApiError>,
-    ) -> Result<T, ApiError> {
-        let request = |kind| Message::of(kind, "").in_room(room);
-        self.bot.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
-        let outcome = work(&mut self.bot);
-        if self.bot.ask(request(Kind::LeaveRoom)).is_err() {
-            self.bot.client.log_out();
-        }
-        outcome
-    }
-
     /// The room in the argument `channel`, which exists and is no conversation of two.
     pub(super) fn channel(&mut self) -> Outcome<ListedRoom> {
         let room_id = self.room("channel")?;
@@ -123,18 +107,52 @@ pub(super) fn set_topic(method: &mut Method) -> Outcome<Value> {
     let (room, text) = (method.channel()?.room_id, method.message("topic", false)?.text);
     let request = Message::of(Kind::Topic, "").in_room(&room).with_content(&TopicChange { text });
     // Only a session that is in the room may set its topic.
-    method.inside(&room, |bot| bot.ask(request))?;
+    method.bot.inside(&room, |bot| bot.ask(request))?;
     info(method)
 }
 
+pub(super) fn create(method: &mut Method) -> Outcome<Value> {
+    let missing = || Failure::new("invalid_name_required", "the argument name is missing");
+    let title = method.args.text("name").ok_or_else(missing)?;
+    let private = method.args.flag("is_private");
+    let change = RoomChange { title: Some(title), private, ..RoomChange::default() };
+    // This server chooses the id, so it must know the rooms that were just made at another one.
+    method.bot.catch_up()?;
+    let made = method.bot.ask(Message::of(Kind::Room, "").with_content(&change));
+    let made = made.map_err(|error| match error.code() {
+        _ if error.cause() == Cause::RoomExists => Failure::new("name_taken", error.reason()),
+        "INVALID_FIELD" => Failure::new("invalid_name", error.reason()),
+        _ => error.into(),
+    })?;
+    let room = method.bot.outline(&made.room_id)?;
+    Ok(json!({ "channel": view(&method.ids, &room, &Topic::default()) }))
+}
+
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+    page(method, |_| true)
+}
+
+/// `users.conversations`: those of the bot's visible rooms of which a user is a member.
+pub(super) fn of_user(method: &mut Method) -> Outcome<Value> {
+    let user = match method.args.text("user") {
+        Some(id) => method.person(&id)?.name,
+        None => method.ids.own.clone(),
+    };
+    let server = method.bot.client.server;
+    page(method, |room| partner(room, &user).is_some() || server.is_member(&user, room))
+}
+
+/// A page of the rooms that the bot can list, and whose ids `are_wanted`.
+fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value> {
     let (limit, mut types) = (method.args.limit(100)?, method.args.words("types"));
     if types.is_empty() {
         types.push("public_channel".into());
     }
     let skips_archived = method.args.flag("exclude_archived") == Some(true);
     let is_wanted = |room: &ListedRoom| {
-        types.iter().any(|wanted| wanted == type_of(room)) && !(skips_archived && is_archived(room))
+        types.iter().any(|wanted| wanted == type_of(room))
+            && !(skips_archived && is_archived(room))
+            && are_wanted(&room.room_id)
     };
     method.bot.catch_up()?;
     let mut rooms = BTreeMap::new();

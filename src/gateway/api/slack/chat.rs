@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Method;
+use super::arguments::object;
 use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::ids::ts;
@@ -10,7 +11,7 @@ use crate::domain::content::bots::{Invocation, Moment, Trigger};
 use crate::domain::content::controls::{Revision, with_panel};
 use crate::domain::content::{React, Update};
 use crate::domain::emoji::as_reaction;
-use crate::domain::{Cause, Index, Kind, Message};
+use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
@@ -50,7 +51,7 @@ impl Method<'_, '_> {
     }
 
     /// The room and the index of the message in the arguments `channel` and `field`.
-    fn target(&mut self, field: &str) -> Outcome<(String, Index)> {
+    pub(super) fn target(&mut self, field: &str) -> Outcome<(String, Index)> {
         let room = self.room("channel")?;
         let index = self.locate(&room, field, "message_not_found")?;
         Ok((room, index))
@@ -70,11 +71,39 @@ impl Method<'_, '_> {
         let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
         let index = match self.bot.say(room, &said, None) {
             Err(error) if error.code() == "NOT_FOUND" && room == LOBBY => {
-                self.inside(room, |bot| bot.say(room, &said, None)).map_err(|_| error)
+                self.bot.inside(room, |bot| bot.say(room, &said, None)).map_err(|_| error)
             }
             index => index,
         };
         index.map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
+    }
+
+    /// Warns if a reply that cannot stand in a thread has `thread_ts`.
+    pub(super) fn ignore_thread(&mut self) {
+        self.warnings.extend(self.args.text("thread_ts").map(|_| "ignored_thread_ts".into()));
+    }
+
+    /// Like Slack, keeps the text and the blocks of the message at `index` if the arguments have neither. Only a message with controls has
+    /// them apart from its attachments, which are the quotes at the end of its text.
+    fn keep_text(&mut self, room: &str, index: Index) -> Outcome<()> {
+        if ["text", "markdown_text", "blocks"].iter().any(|name| self.args.text(name).is_some()) {
+            return Ok(());
+        }
+        let (msg, details) = self.read(room, index)?;
+        match details.context.and_then(|context| object(context.source?.as_bytes()).ok()) {
+            Some(source) if self.args.text("attachments").is_some() => {
+                let is_markdown = source.get("mrkdwn") == Some(&json!(false));
+                let mut former = source;
+                if let Some(text) = former.remove("text") {
+                    former.insert(if is_markdown { "markdown_text" } else { "text" }.into(), text);
+                }
+                self.args
+                    .complete(&former.into(), &["text", "markdown_text", "blocks", "link_names"]);
+            }
+            _ if ChatText::parse(msg.content.text()).text.starts_with('>') => {}
+            _ => _ = self.warnings.insert("text_not_kept".into()),
+        }
+        Ok(())
     }
 
     /// The answer that has the message at `index`.
@@ -89,7 +118,8 @@ impl Method<'_, '_> {
 
 pub(super) fn post(method: &mut Method) -> Outcome<Value> {
     let (room, text) = (method.room("channel")?, method.text(true)?);
-    let index = method.say(&room, &text, &[])?;
+    let pictures = method.copy_pictures(&text);
+    let index = method.say(&room, &text, &pictures)?;
     method.answer_with(&room, index)
 }
 
@@ -99,6 +129,7 @@ pub(super) fn post_ephemeral(method: &mut Method) -> Outcome<Value> {
     let user = &method.person(&method.args.required("user")?)?.name;
     let id = Invocation { user, trigger: Trigger::Unasked, room_id, unique: &new_id() }.id();
     let reply = Reply { text, ..Reply::default() };
+    method.ignore_thread();
     match reply.send(&mut method.bot, &id) {
         // Slack does not promise the delivery either.
         Err(error) if error.code() == "UNKNOWN_USER" => {
@@ -119,6 +150,7 @@ pub(super) fn permalink(method: &mut Method) -> Outcome<Value> {
 
 pub(super) fn update(method: &mut Method) -> Outcome<Value> {
     let (room, index) = method.target("ts")?;
+    method.keep_text(&room, index)?;
     replace(method, &room, index)?;
     method.answer_with(&room, index)
 }
@@ -154,6 +186,16 @@ pub(super) fn remove(method: &mut Method, room: &str, index: Index) -> Outcome<(
         _ => error.into(),
     })?;
     Ok(())
+}
+
+/// `reactions.get`.
+pub(super) fn reactions(method: &mut Method) -> Outcome<Value> {
+    method.bot.catch_up()?;
+    let (room, index) = method.target("timestamp")?;
+    let (msg, details) = method.read(&room, index)?;
+    let mut message = method.ids.message(&msg, &details);
+    message["permalink"] = method.ids.permalink(&msg).into();
+    Ok(json!({ "type": "message", "channel": method.ids.channel(&room), "message": message }))
 }
 
 pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {

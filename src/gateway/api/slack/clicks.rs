@@ -10,7 +10,7 @@ use crate::domain::ids::partners;
 use crate::domain::{Index, Kind, Message};
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::feed::Feed;
-use crate::gateway::slack_text::with_names;
+use crate::gateway::slack_text::{own_label, with_names};
 
 fn plain(label: &str) -> Value {
     json!({ "type": "plain_text", "text": with_names(label), "emoji": true })
@@ -19,7 +19,7 @@ fn plain(label: &str) -> Value {
 fn selected_option(menu: &Control) -> Option<Value> {
     menu.options
         .first()
-        .map(|option| json!({ "text": plain(&option.label), "value": option.value }))
+        .map(|option| json!({ "text": plain(own_label(&option.label)), "value": option.value }))
 }
 
 fn state_of(menus: &[Control]) -> Value {

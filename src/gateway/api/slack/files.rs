@@ -1,12 +1,12 @@
-//! The three steps of an upload: reserve the file, send its bytes, and share it.
+//! The three steps of an upload: reserve the file, send its bytes, and share it. Also `files.info`, and the uploaded pictures of blocks.
 
 use std::io::{self, Read};
 
 use serde_json::{Value, json};
 
 use super::Method;
+use super::exactly::Exactly;
 use super::failure::{Failure, Outcome};
-use super::form::{Exactly, FormFile};
 use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
 use crate::domain::ids::conversation;
 use crate::domain::{Index, Kind, Message};
@@ -14,6 +14,8 @@ use crate::gateway::api::Answer;
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::{Call, number_of};
 use crate::gateway::api::files::refused;
+use crate::gateway::api::form::Form;
+use crate::gateway::slack_text::bot_message::{BotMessage, PICTURE_IGNORED};
 use crate::gateway::slack_text::{Imported, of_webhook};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
@@ -56,14 +58,10 @@ pub(super) fn receive(call: &mut Call, path: &str) -> Outcome<Answer> {
 fn store(call: &mut Call, path: &str) -> Result<u64, Refused> {
     let (files, unreadable) =
         (call.client.server.files(), |error: io::Error| (400, error.to_string()));
-    let is_form = call.media_type() == "multipart/form-data";
+    let (is_form, content_type) = (call.media_type() == "multipart/form-data", call.content_type());
     let size = files.reserved(path)?;
     let source: &mut dyn Read = match call.head.length {
-        _ if is_form => &mut FormFile::open(
-            &mut *call.body,
-            call.head.header("content-type").unwrap_or_default(),
-        )
-        .map_err(unreadable)?,
+        _ if is_form => &mut Form::at_file(&mut *call.body, content_type).map_err(unreadable)?,
         Length::Bytes(length) => return files.upload(path, length, call.body).map(|()| length),
         Length::Absent | Length::Chunked => &mut *call.body,
     };
@@ -97,18 +95,55 @@ impl Method<'_, '_> {
         readable.collect()
     }
 
+    /// The file with this id or `url_private`, and its message, if the bot may read that.
+    fn shared_file(&mut self, name: &str) -> Outcome<(SharedFile, Message)> {
+        let unknown =
+            || Failure::new("file_not_found", "no message that the bot may read has this file");
+        let digits = name.strip_prefix('F').or_else(|| Some(name.split_once("/api/v1/files/")?.1));
+        let number: Index = digits.and_then(|digits| digits.parse().ok()).ok_or_else(unknown)?;
+        self.bot.catch_up()?;
+        let (room, index) = self.bot.client.server.message_with(number).ok_or_else(unknown)?;
+        let (msg, details) = self.read(&room, index).map_err(|failure| match failure.word {
+            "message_not_found" | "restricted_action" => unknown(),
+            _ => failure,
+        })?;
+        Ok((details.files.into_iter().find(|file| file.file == number).ok_or_else(unknown)?, msg))
+    }
+
+    /// Copies of the uploaded pictures that the blocks of `message` show, for its readers. The warning stays unless all are copied.
+    pub(super) fn copy_pictures(&mut self, message: &BotMessage) -> Vec<Index> {
+        let copy = |name: &String| {
+            let (file, _) = self.shared_file(name).ok()?;
+            self.copy_of(&file).ok()
+        };
+        let copies: Vec<_> = message.pictures.iter().take(FILES_MAX).filter_map(copy).collect();
+        if copies.len() == message.pictures.len() {
+            self.warnings.remove(PICTURE_IGNORED);
+        }
+        copies
+    }
+
     /// A new upload with the bytes of `shared`, for one more message.
     fn copy_of(&mut self, shared: &SharedFile) -> Outcome<Index> {
         let download =
             Message::of(Kind::Download, "").with_content(&FileNumber { file: shared.file });
         let from: FilePath = content_of(&self.bot.ask(download)?)?;
+        // A preview belongs to the original.
+        let upload = Upload { preview: None, ..shared.upload.clone() };
         let to: FilePath =
-            content_of(&self.bot.ask(Message::of(Kind::Upload, "").with_content(&shared.upload))?)?;
+            content_of(&self.bot.ask(Message::of(Kind::Upload, "").with_content(&upload))?)?;
         let files = self.bot.client.server.files();
         let mut original = files.download(&from.path).map_err(refused)?;
         files.upload(&to.path, shared.upload.size, &mut original.file).map_err(refused)?;
         Ok(to.file)
     }
+}
+
+pub(super) fn info(method: &mut Method) -> Outcome<Value> {
+    let (file, msg) = method.shared_file(&method.args.required("file")?)?;
+    Ok(
+        json!({ "file": method.ids.file(&file, &msg), "comments": [], "response_metadata": { "next_cursor": "" } }),
+    )
 }
 
 pub(super) fn share(method: &mut Method) -> Outcome<Value> {

@@ -1,4 +1,4 @@
-//! `conversations.members`, `conversations.join` and `conversations.leave`.
+//! `conversations.members`, `conversations.invite`, `conversations.join` and `conversations.leave`.
 
 use serde_json::{Value, json};
 
@@ -21,13 +21,35 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     Ok(json!({ "members": members, "response_metadata": { "next_cursor": "" } }))
 }
 
+/// Invites those of the `users` who are no members yet. An unknown user fails the whole request.
+pub(super) fn invite(method: &mut Method) -> Outcome<Value> {
+    method.bot.catch_up()?;
+    let (room, mut people) = (method.channel()?, method.people("users")?);
+    if people.is_empty() {
+        return Err(Failure::new("no_user", "the argument users is missing"));
+    }
+    if people.iter().all(|person| person.name == method.ids.own) {
+        return Err(Failure::new("cant_invite_self", "use conversations.join"));
+    }
+    people.retain(|person| !method.bot.client.server.is_member(&person.name, &room.room_id));
+    if people.is_empty() {
+        return Err(Failure::new("already_in_channel", "nothing has changed"));
+    }
+    for person in people {
+        let request = Message::of(Kind::Invite, "").in_room(&room.room_id);
+        let answer = method.bot.ask(request.with_content(&json!({ "user": person.name })));
+        answer.map_err(Failure::naming("NOT_A_MEMBER", "not_in_channel"))?;
+    }
+    channels::info(method)
+}
+
 pub(super) fn join(method: &mut Method) -> Outcome<Value> {
     let follow = |room_id: &str| {
         Message::of(Kind::Follow, "").in_room(room_id).with_content(&Follow::default())
     };
     let room = match method.channel() {
         Err(failure) if failure.word == "channel_not_found" && method.room("channel")? == LOBBY => {
-            method.inside(LOBBY, |bot| bot.ask(follow(LOBBY))).map_err(|_| failure)?;
+            method.bot.inside(LOBBY, |bot| bot.ask(follow(LOBBY))).map_err(|_| failure)?;
             return channels::info(method);
         }
         room => room?,

@@ -52,7 +52,10 @@ fn reply(method: &mut Method, id: &str) -> Outcome<Value> {
     let text = if is_posted { String::new() } else { message.text.clone() };
     Reply { text, public, replaces, panel: message.panel.clone() }.send(&mut method.bot, id)?;
     if is_posted && !message.text.trim().is_empty() {
-        method.say(room_id, &message, &[])?;
+        let pictures = method.copy_pictures(&message);
+        method.say(room_id, &message, &pictures)?;
+    } else {
+        method.ignore_thread();
     }
     Ok(json!({}))
 }

@@ -23,10 +23,10 @@ use crate::domain::content::bots::{
     Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, RoomKind, Trigger,
 };
 use crate::domain::{Index, Kind, Message, Token};
-use crate::gateway::api::Answer;
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::feed::{Command, Feed};
+use crate::gateway::api::{Answer, ApiError};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 use crate::network::web_socket::{self, Unwrapper};
@@ -57,6 +57,10 @@ const POLICY_VIOLATION: u16 = 1008;
 
 fn now_s() -> u64 {
     Timestamp::now().as_second().unsigned_abs()
+}
+
+fn stopping() -> Failure {
+    ApiError::new("NOT_READY", "the server is stopping").into()
 }
 
 /// `apps.connections.open`.
@@ -105,16 +109,19 @@ pub(super) fn serve(call: &mut Call, ticket: &str) -> Outcome<Answer> {
         stored_at: now,
         pinged: (now, true),
     };
+    let server = socket.feed.client.server;
+    let _open = server.sockets().add(&socket.feed.client.inbox).ok_or_else(stopping)?;
     socket.take_over()?;
     socket.wire.put(&hello);
-    if let Err(Failure { word, reason, .. }) = socket.run() {
+    let ended = socket.run();
+    // This precedes the Close frame, after which the bot reconnects. If the session has ended, the next connection repeats some events.
+    let _ = socket.store(true);
+    if let Err(Failure { word, reason, .. }) = ended {
         log::debug!("the socket of {} ends: {reason}", socket.ids.own);
         let code = if word == "service_unavailable" { TRY_AGAIN } else { POLICY_VIOLATION };
         // After a write that has failed, this fails at once.
         let _ = conn.write_raw(&web_socket::close_frame(code, word), Duration::from_millis(20));
     }
-    // The session may have ended. The next connection then repeats some events.
-    let _ = socket.store(true);
     Ok(Answer::Streamed)
 }
 
@@ -166,6 +173,11 @@ impl Socket<'_, '_> {
     fn run(&mut self) -> Outcome<()> {
         let conn = self.feed.client.conn;
         loop {
+            if self.feed.must_end() {
+                // The acknowledgements that have arrived count for the position.
+                self.listen()?;
+                return Err(stopping());
+            }
             let takes_events = self.events.as_ref().is_none_or(Unsettled::has_space);
             if takes_events {
                 self.read_page()?;

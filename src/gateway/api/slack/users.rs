@@ -75,7 +75,7 @@ fn view(ids: &Ids, person: &Person) -> Value {
 
 impl Method<'_, '_> {
     /// The accounts in the argument `field`.
-    fn people(&mut self, field: &str) -> Outcome<Vec<Person>> {
+    pub(super) fn people(&mut self, field: &str) -> Outcome<Vec<Person>> {
         let ids = self.args.words(field);
         if ids.len() > USERS_MAX {
             return Err(Failure::new("too_many_users", format!("name at most {USERS_MAX} users")));

@@ -103,7 +103,7 @@ impl Ids<'_> {
         fields
     }
 
-    /// The message for the argument `field`, and for `blocks` and `attachments`. As at Slack, a bare `@name` outside a block needs `link_names`.
+    /// The message for the argument `field`, and for `blocks` and `attachments`.
     fn convert(
         &self,
         seats: &Seats,
@@ -124,7 +124,7 @@ impl Ids<'_> {
             "text": markdown.or(text),
             "blocks": blocks,
             "attachments": args.list("attachments")?,
-            "link_names": args.flag("link_names").unwrap_or(false),
+            "link_names": args.flag("link_names"),
         });
         let encoded = payload.to_string();
         let convert = |names: Imported| {

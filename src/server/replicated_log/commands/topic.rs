@@ -1,11 +1,8 @@
 //! TOPIC: a member sets the topic of a room.
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
-use crate::domain::content::{Position, TopicChange};
+use crate::domain::content::{Position, TOPIC_BYTES_MAX, TopicChange};
 use crate::server::core::Request;
-
-/// The longest topic, in bytes.
-const TOPIC_BYTES_MAX: usize = 1000;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
