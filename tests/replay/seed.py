@@ -59,12 +59,13 @@ def add_messages(chat):
     chat.names["unknown"] = 999999
 
 
-def write(archive, folder):
+def write(archive, folder, has_rules):
     with Chat(folder, {}) as chat:
         chat.start()
         add_accounts(chat)
         add_rooms(chat)
-        welcome_person(chat)
+        if has_rules:
+            welcome_person(chat)
         add_messages(chat)
         chat.server.process.terminate()
         chat.server.process.wait()
