@@ -187,6 +187,8 @@ pub(crate) enum ChatFault {
     DroppedRemoval,
     /// A hand-over leaves the logins and marks behind.
     EmptyParcel,
+    /// A mirror grants a right before it has the room's earlier rows.
+    EarlyGrant,
     /// Any session may add a way into an account, without a password or a recent login.
     SessionIsProof,
     // Each of these takes the check of rights out of one way to read.

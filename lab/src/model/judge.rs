@@ -41,9 +41,12 @@ impl Judge {
                     .map(|it| (site, it.clone())),
             );
         }
-        for name in chat.people.keys() {
-            self.allowed.entry(name.clone()).or_default().extend(chat.sight(name).into_keys());
-        }
+        chat.people.keys().for_each(|name| self.allow_person(name, chat));
+    }
+
+    /// The same for the server of one person.
+    pub(super) fn allow_person(&mut self, name: &str, chat: &Chat) {
+        self.allowed.entry(name.into()).or_default().extend(chat.sight(name).into_keys());
     }
 
     /// The same for who knows of whom, and for no message. A guest who is invited during a cut sees a member who has left beyond it.

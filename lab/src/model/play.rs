@@ -12,7 +12,7 @@ use super::backlog::{Attempt, Backlog};
 use super::chat::Name;
 use super::chat::deed::Deed;
 use super::chat::rules::Verdict;
-use super::chat::sight::picture_of;
+use super::chat::sight::{Way, picture_of};
 use super::clients::Clients;
 use super::driver::{Checked, Driver, Finding, Ms};
 use super::judge::Judge;
@@ -113,9 +113,11 @@ impl Player {
     }
 
     fn attempt(&mut self, who: &str, deed: &Deed) -> Checked {
-        let (chat, line) = (&self.situation.chat, self.lines.len());
-        let (site, verdict) = (chat.people[who].home, chat.allows(who, deed));
-        let attempt = Attempt { line, site, who: who.into(), deed: deed.clone(), verdict };
+        if self.situation.is_whole() && !self.backlog.successions(&self.situation.chat).is_empty() {
+            self.look()?;
+        }
+        let attempt = Attempt::new(&self.situation.chat, self.lines.len(), who, deed);
+        let site = attempt.site;
         let target = |it: &Self| {
             deed.target()
                 .map_or(Some(Value::Null), |number| it.clients.known.get(&(site, number)).cloned())
@@ -130,6 +132,10 @@ impl Player {
         let Some(target) = target(self).filter(|_| self.backlog.commutes_with(&attempt)) else {
             return Ok(());
         };
+        let successions = self.backlog.successions(&self.situation.chat);
+        if successions.iter().any(|(_, chat)| chat.allows(who, deed) != attempt.verdict) {
+            return Ok(());
+        }
         let Some(target) = self.with_reference(who, deed, target)? else { return Ok(()) };
         if !self.forks.iter().all(|it| it.permits(&self.situation.chat, who, deed)) {
             return Ok(());
@@ -200,7 +206,10 @@ impl Player {
         }
         let ticket = self.clients.send(who, request);
         self.judge.allow(&self.backlog.with_all(&attempt));
-        self.judge.allow(&self.backlog.without_distant_deletions(&attempt));
+        self.judge.allow(&self.backlog.without_waiting(&attempt));
+        for chat in self.backlog.before_distant_deletions(&attempt) {
+            deed.whom().into_iter().for_each(|name| self.judge.allow_person(name, &chat));
+        }
         self.judge.allow_people(&self.backlog.at_its_site(&attempt));
         if let Some(answer) = self.clients.poll(&ticket, HASTE)? {
             return self.conclude(attempt, &answer, true);
@@ -268,6 +277,23 @@ impl Player {
         if self.is_settled { Ok(()) } else { self.settle(false) }
     }
 
+    /// Where two orders of changes give a room different moderators, the model takes the order that the servers have used.
+    fn adopt_successions(&mut self) -> Checked {
+        let successions = self.backlog.successions(&self.situation.chat);
+        if successions.is_empty() {
+            return Ok(());
+        }
+        self.await_links()?;
+        let look = self.judge.glance(&mut self.clients, &self.situation.chat, false)?;
+        for (id, chat) in successions {
+            let (item, room) = ((Way::Roster, id.clone()), &chat.rooms[&id]);
+            if look.views.values().any(|view| view.items.get(&item) == Some(&room.roster())) {
+                self.situation.chat.rooms.insert(id, room.clone());
+            }
+        }
+        Ok(())
+    }
+
     /// Waits until all servers of a whole chat agree with the model.
     fn settle(&mut self, is_thorough: bool) -> Checked {
         self.collect_answers()?;
@@ -286,6 +312,8 @@ impl Player {
                 .for_each(|it| session.screen.open(it));
         }
         self.judge.allow(chat);
+        self.adopt_successions()?;
+        let chat = &self.situation.chat;
         self.judge.await_agreement(
             &mut self.clients,
             chat,

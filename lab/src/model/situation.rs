@@ -17,6 +17,8 @@ pub(crate) struct Situation {
     pub(crate) backups: BTreeMap<Site, Chat>,
     /// The site that waits for `site resume`.
     pub(crate) restored: Option<Site>,
+    /// Whether the first site was restored during the present cut. It makes no account until it has reached another site.
+    pub(crate) may_lack_names: bool,
     /// The real chat, while `chat` is a trial of its backup.
     pub(crate) original: Option<Chat>,
 }
@@ -58,6 +60,7 @@ impl Situation {
             cut: None,
             backups: BTreeMap::new(),
             restored: None,
+            may_lack_names: false,
             original: None,
         }
     }
@@ -82,6 +85,7 @@ impl Situation {
                 let can_ask = self.is_whole()
                     || *site == 0
                         && self.restored.is_none()
+                        && !self.may_lack_names
                         && self.sites.len() == self.stage.sites();
                 NEWCOMERS.contains(&&**name) && !is_used && lives(site) && can_ask
             }
@@ -147,7 +151,7 @@ impl Situation {
                 self.chat.add_person(name, Role::Member, *site);
             }
             Event::Cut(site, cut) => self.cut = Some((*site, *cut)),
-            Event::Heal => self.cut = None,
+            Event::Heal => (self.cut, self.may_lack_names) = (None, false),
             Event::BackUp(site) => _ = self.backups.insert(*site, self.chat.clone()),
             Event::RollBack(site) | Event::Restore(site) => {
                 self.chat.restore_site(*site, &self.backups[site]);
@@ -155,7 +159,10 @@ impl Situation {
                 // A restored site is another cluster.
                 self.backups.retain(|of, _| of == site && self.restored.is_none());
             }
-            Event::Resume(_) => self.restored = None,
+            Event::Resume(site) => {
+                self.restored = None;
+                self.may_lack_names |= *site == 0 && self.cut.is_some();
+            }
             Event::MovePerson(name, to) => {
                 self.chat.people.entry(name.clone()).and_modify(|it| it.home = *to);
                 // That backup lacks the person's logins.

@@ -302,8 +302,15 @@ impl Chat {
         }
     }
 
-    /// `site` returns to a backup, and copies back what the other sites have. Only it had its people's marks.
+    /// `site` returns to a backup, and copies back what the other sites have. Only it had its people's marks, and knew of the
+    /// conversations among them.
     pub(crate) fn restore_site(&mut self, site: Site, backup: &Self) {
+        let lives_elsewhere =
+            |name: &str| self.people.get(name).is_some_and(|person| person.home != site);
+        self.conversations.retain(|place| {
+            backup.conversations.contains(place)
+                || partners(place).into_iter().flatten().any(lives_elsewhere)
+        });
         self.restore_timers(site, backup);
         for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
             self.mail.restore(name, &backup.mail);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Chat, Message, Number, Promise, Role, partners};
+use super::{Chat, Message, Number, Promise, Role, Room, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
@@ -69,6 +69,15 @@ fn must_if(is_promised: bool) -> Promise {
     if is_promised { Promise::Must } else { Promise::May }
 }
 
+impl Room {
+    pub(crate) fn roster(&self) -> Value {
+        let members: Vec<_> = self.members.keys().collect();
+        let moderators: Vec<_> =
+            members.iter().filter(|name| self.members[**name].moderates).collect();
+        json!({"members": members, "moderators": moderators})
+    }
+}
+
 impl Chat {
     pub(crate) fn sight(&self, who: &str) -> Sight {
         let mut sight: Sight = self.own_address(who).collect();
@@ -82,14 +91,10 @@ impl Chat {
         for (id, room) in self.rooms.iter().filter(|it| self.reads(who, it.0)) {
             let promise = must_if(self.stores(person.home, id));
             let outline = json!({"title": room.title, "private": room.is_private, "archived": room.is_archived});
-            let members: Vec<_> = room.members.keys().collect();
-            let moderators: Vec<_> =
-                members.iter().filter(|it| room.members[**it].moderates).collect();
-            let roster = json!({"members": members, "moderators": moderators});
             sight.insert((Way::Directory, id.clone()), (promise, outline));
             sight.insert(
                 (Way::Roster, id.clone()),
-                (promise.min(must_if(!members.is_empty())), roster),
+                (promise.min(must_if(!room.members.is_empty())), room.roster()),
             );
 
             if room.members.contains_key(who) {

@@ -24,6 +24,7 @@ use crate::domain::ids::Name;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
+use crate::server::planted::ChatFault;
 
 /// The most [causes](Rules::causes) of a room.
 const CAUSES_MAX: usize = 50;
@@ -350,7 +351,7 @@ impl ReplicatedStorage {
         else {
             return;
         };
-        if !is_home {
+        if !is_home && !ChatFault::EarlyGrant.is_planted() {
             let last = self.stamps().last_stamp(room_id);
             for user in rules.grants.withhold(&mut rules.access, &self.rooms, room_id, last) {
                 rules.moderators.remove(&user);
