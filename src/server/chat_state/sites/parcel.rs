@@ -1,5 +1,8 @@
 //! What a home gives the next one in a [hand-over](super::moves), besides records, rows and files.
 
+use std::collections::BTreeMap;
+use std::ops::Bound::Unbounded;
+
 use serde::{Deserialize, Serialize};
 
 use super::directory::{Class, Subject};
@@ -65,6 +68,41 @@ impl Parcel {
     }
 }
 
+/// A parcel whose marks are getting stamps. That reads blocks, so it continues after a miss.
+#[derive(Debug)]
+pub(crate) struct Packing {
+    pub(crate) parcel: Parcel,
+    /// The account's choices to follow a thread, by the roots that are not found yet. A choice names no room.
+    choices: BTreeMap<Index, bool>,
+    /// The rooms that may have these roots. The last one is searched next, from the root `sought_from` on.
+    rooms: Vec<String>,
+    sought_from: Index,
+    /// The number of marks that have their stamps.
+    packed: usize,
+}
+
+impl Packing {
+    /// Returns the rooms of the followed threads, whose rows the next home needs first.
+    pub(crate) fn finish(&mut self, stamps: Stamps) -> Read<Vec<Subject>> {
+        while let Some(room_id) = self.rooms.last() {
+            let last = stamps.messages.summary(room_id).map_or(0, |room| room.last);
+            while let Some((&root, &follows)) =
+                self.choices.range(self.sought_from..).next().filter(|(root, _)| **root <= last)
+            {
+                if stamps.stamp_at(room_id, root)? > 0 {
+                    self.choices.remove(&root);
+                    self.parcel.threads.push((room_id.clone(), Mark::Thread(root, follows)));
+                }
+                self.sought_from = root + 1;
+            }
+            self.rooms.pop();
+            self.sought_from = 0;
+        }
+        self.parcel.translate(&mut self.packed, |room_id, mark| stamps.pack(room_id, mark))?;
+        Ok(self.parcel.threads.iter().map(|(room_id, _)| Class::Rows.of(room_id)).collect())
+    }
+}
+
 impl Mark {
     /// Replaces the number of each message by `exact`, and that of each boundary by `up_to`.
     fn translated(
@@ -94,7 +132,7 @@ impl Mark {
 }
 
 impl Stamps<'_> {
-    pub(crate) fn pack(self, room_id: &str, mark: &Mark) -> Read<Mark> {
+    fn pack(self, room_id: &str, mark: &Mark) -> Read<Mark> {
         let mut mark = mark.clone();
         if let Mark::Listed(followed, Some(ms)) = &mut mark {
             followed.since = followed
@@ -150,8 +188,27 @@ impl Router<'_> {
         }
     }
 
-    /// The parcel for `subject`, whose marks are still to be [packed](Stamps::pack).
-    pub(crate) fn parcel(self, subject: &Subject, tenure: Tenure) -> Parcel {
+    /// Begins the parcel for `subject`.
+    pub(crate) fn packing(self, subject: &Subject, tenure: Tenure) -> Packing {
+        let (state, user, parcel) = (self.0, &*subject.name, self.parcel(subject, tenure));
+        let marks = state.marks.by_user().get(user).filter(|_| parcel.logins.is_some());
+        let choices: BTreeMap<_, _> = marks.map(|marks| marks.threads.clone()).unwrap_or_default();
+        let mut rooms = Vec::new();
+        if !choices.is_empty() {
+            // A person can follow a thread in a public room without being its member.
+            let own = self.rooms_of(subject);
+            let all = state.messages.history().rooms(WhichRooms::Public((Unbounded, Unbounded)));
+            let is_other = |room_id: &&String| {
+                state.rights().is_notified(user, room_id) && own.binary_search(room_id).is_err()
+            };
+            rooms.extend(all.filter(is_other).cloned());
+            rooms.extend(own);
+        }
+        Packing { parcel, choices, rooms, sought_from: 0, packed: 0 }
+    }
+
+    /// The parcel for `subject`, with the indexes of this site, and without its threads.
+    fn parcel(self, subject: &Subject, tenure: Tenure) -> Parcel {
         let (state, user, is_last) = (self.0, &*subject.name, tenure.is_frozen);
         let (intake, logins, marks, threads, retentions) = Default::default();
         let mut parcel =
@@ -175,12 +232,6 @@ impl Router<'_> {
             let listed = listed.map(|it| Mark::Listed(it, state.marks.read_until(user, &room_id)));
             let marks = [Mark::Known(state.now.index)].into_iter().chain(listed);
             parcel.marks.extend(marks.map(|it| (room_id.clone(), it)));
-            // A choice to follow a thread names no room, so its root is sought in each room that could have it.
-            let last = state.messages.summary(&room_id).map_or(0, |room| room.last);
-            let own = state.marks.by_user().get(user).into_iter();
-            for (root, follows) in own.flat_map(|own| own.threads.range(..=last)) {
-                parcel.threads.push((room_id.clone(), Mark::Thread(*root, *follows)));
-            }
         }
         parcel
             .marks

@@ -10,7 +10,7 @@ use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::directory::{Class, Subject};
-use crate::server::chat_state::sites::parcel::Parcel;
+use crate::server::chat_state::sites::parcel::Packing;
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::views::Router;
 use crate::server::replicated_log::LogEngine;
@@ -23,8 +23,8 @@ const PARCELS_MAX: usize = 64;
 pub(super) struct Handover {
     /// What this site is giving away, as of the last look.
     moving: Vec<Subject>,
-    /// The parcels whose marks wait for a block, each with the number of those that are done.
-    packing: BTreeMap<Subject, (Parcel, usize)>,
+    /// The parcels whose marks wait for a block.
+    packing: BTreeMap<Subject, Packing>,
 }
 
 impl Handover {
@@ -61,18 +61,17 @@ impl Handover {
             else {
                 continue;
             };
-            let Some(needs) = needs_of(subject, (next, link), cx) else { continue };
+            let Some(mut needs) = needs_of(subject, (next, link), cx) else { continue };
             let tenure = &directory.records[subject].tenure;
-            let begun = self.packing.remove(subject).filter(|it| it.0.tenure == *tenure);
-            let (mut parcel, mut done) =
-                begun.unwrap_or_else(|| (Router(storage).parcel(subject, tenure.clone()), 0));
-            if parcel
-                .translate(&mut done, |room_id, mark| storage.stamps().pack(room_id, mark))
-                .is_err()
-            {
-                self.packing.insert(subject.clone(), (parcel, done));
+            let begun = self.packing.remove(subject).filter(|begun| begun.parcel.tenure == *tenure);
+            let mut packing =
+                begun.unwrap_or_else(|| Router(storage).packing(subject, tenure.clone()));
+            let Ok(rooms_of_threads) = packing.finish(storage.stamps()) else {
+                self.packing.insert(subject.clone(), packing);
                 continue;
-            }
+            };
+            needs.extend(rooms_of_threads);
+            let mut parcel = packing.parcel;
             if tenure.is_frozen {
                 parcel.retentions = retentions_of(subject, next, cx);
             }

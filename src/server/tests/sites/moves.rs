@@ -297,6 +297,22 @@ fn all_choices_to_follow_a_thread_move() {
 }
 
 #[test]
+fn a_followed_thread_moves_although_its_room_is_not_joined() {
+    let mut world = World::team(1, 0);
+    world.enter("cem", "tea");
+    world.say("cem", "tea", "green or black?");
+    world.agree();
+    let followed = json!({"mark": "followed", "index": world.index(1, "tea", "black?")});
+    world.done("bob", "JOIN_ROOM", "tea", json!({"after": 0}));
+    world.done("bob", "MARK", "tea", followed);
+    assert!(world.state(1).rooms.member("bob", "tea").is_none());
+    send(&mut world, "person:bob", "s0");
+    world.until("bob has moved", |world| !world.state(0).sites.is_elsewhere("bob"));
+    let root = world.index(0, "tea", "black?");
+    assert_eq!(world.state(0).marks.choice_of_thread("bob", root), Some(true));
+}
+
+#[test]
 fn a_bot_gets_the_events_between_its_move_and_its_next_connection() {
     let mut world = World::team(1, 0);
     world.done("bob", "DELIVERED", "", json!({}));
