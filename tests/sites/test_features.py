@@ -17,6 +17,7 @@ from tests.harness.offices import (
     wait_for_links,
 )
 from tests.harness.servers import DEADLINE, ENV, until
+from tests.harness.sharing import Sharer
 
 PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(200))
 
@@ -153,11 +154,25 @@ class Features(SiteCase):
         until("the file travels", lambda: wire.carried > before + 30_000)
         cem.say("short")
         oslo.share(ann, b"local")
+        until("a file without a message is not missed", lambda: all("missing_files" not in oslo.status(server)["limits"] for server in oslo.servers))
         self.assertTrue(file.is_alive())
         wire.rate = None
         until("the file has come", lambda: len(texts(cem)) == 4)
         oslo.wait_until_whole()
         self.assertLess(wire.carried - before, 6_000_000)
+
+    def test_a_queued_message_keeps_its_own_upload_and_takes_no_equal_one(self):
+        _, bob, _ = self.team()
+        bot, here = Bot(self.lyon, "ci"), self.lyon.servers[0]
+        self.oslo.close()
+        self.assertEqual(bot.ask(here, "POST", "rooms/lobby/files?name=notes.txt", b"bytes")[0], 202)
+        with Sharer(here, "ci", bot.token) as again:
+            twin, path = again.reserve(5)
+            self.assertEqual(self.lyon.http(here, "PUT", path, b"bytes").status, 204)
+            self.oslo.servers[0].start()
+            until("the first message has come", lambda: len(texts(bob)) == 2)
+            again.attach(twin)
+            self.assertEqual(self.lyon.http(here, "GET", again.path(twin)).body, b"bytes")
 
     def test_a_bot_is_told_what_to_do_in_a_cut(self):
         _, bob, _ = self.team()

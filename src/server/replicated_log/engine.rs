@@ -369,6 +369,7 @@ impl Engine for LogEngine {
         status.limits.insert("accounts".into(), accounts);
         super::services::certificates::describe(self, core, status);
         self.services.describe(&self.storage, status);
+        status.missing_files = super::services::files::count_missing(self);
         if core.settings.outside.is_some() {
             status.operation.mail_fails = super::services::mail::fails(self, core);
         }

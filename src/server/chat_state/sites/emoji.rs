@@ -43,7 +43,7 @@ impl Files {
     ) {
         let file = match (value, self.lacking_emoji(subject)) {
             (Value::Granted, Some(picture)) => {
-                self.upload_like(people, "", &picture).map(|it| it.shared.file)
+                self.upload_like(people, ("", &picture), &[]).map(|it| it.shared.file)
             }
             (Value::Removed { .. }, None) => Some(0),
             _ => None,

@@ -256,9 +256,7 @@ impl ReplicatedStorage {
                     marks,
                 );
                 let subject = Class::Room.of(room_id);
-                let own = self.sites.outbox.find(&subject, |it| {
-                    it.kind() == Kind::Chat && it.duplicate_key() == msg.duplicate_key()
-                });
+                let own = self.sites.outbox.find_chat(&subject, &msg);
                 self.mirror().mirror_message(*msg, target.and_then(|it| it.seq), &files, details);
                 own.into_iter().for_each(|number| self.finish(&subject, number, None));
             }

@@ -21,7 +21,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Cause, Kind, Message};
+use crate::domain::{Cause, Index, Kind, Message};
 use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
@@ -92,6 +92,13 @@ impl Outbox {
             .iter()
             .find(|(_, (entry, _))| is_it(entry))
             .map(|(number, _)| *number)
+    }
+
+    /// The number of the CHAT that has become `msg` at its home.
+    pub(super) fn find_chat(&self, subject: &Subject, msg: &Message) -> Option<Stamp> {
+        self.find(subject, |entry| {
+            entry.kind() == Kind::Chat && entry.duplicate_key() == msg.duplicate_key()
+        })
     }
 
     pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Decoded> {
@@ -165,6 +172,14 @@ impl Stamps<'_> {
             quote,
             panel,
         })
+    }
+
+    /// The uploads of the CHAT in the outbox that has become `msg` at its home.
+    pub(crate) fn originals_of(self, msg: &Message) -> Vec<Index> {
+        let (outbox, subject) = (&self.sites.outbox, Class::Room.of(&msg.room_id));
+        let entry = outbox.find_chat(&subject, msg).and_then(|number| outbox.get(&subject, number));
+        let uploads = entry.into_iter().flat_map(|entry| self.files.uploads_of(self.people, entry));
+        uploads.map(|upload| upload.shared.file).collect()
     }
 
     /// The index of a recent message with this id, which the session of `entry` has sent to its room.

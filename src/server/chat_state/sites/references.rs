@@ -114,14 +114,17 @@ impl Files {
         }
     }
 
-    /// An upload of `user` that can stand for `file`. At the sender's site that is the original.
+    /// An upload of `user` that can stand for `file`: a copy from another site, or one of the `originals` that its message names at the
+    /// sender's site. An equal upload is no substitute, because its sender may still post or cancel it.
     pub(crate) fn upload_like(
         &self,
         people: &People,
-        user: &str,
-        file: &FileCopy,
+        (user, file): (&str, &FileCopy),
+        originals: &[Index],
     ) -> Option<&Waiting> {
-        let same = self.waiting_files().filter(|(_, it)| it.hash == Some(file.hash));
+        let same = self.waiting_files().filter(|(number, known)| {
+            known.hash == Some(file.hash) && (known.source.is_some() || originals.contains(number))
+        });
         let upload = &file.shared.upload;
         same.filter_map(|(number, _)| self.upload_of(people, user, number))
             .find(|it| upload.name.is_empty() || it.shared.upload == *upload)

@@ -24,7 +24,7 @@ use crate::server::replicated_log::commands::{
     Handler, PLAIN, account::operator_session, audit::note_visit, presence::NOBODY,
 };
 use crate::server::replicated_log::pipeline::{Answer, Committed};
-use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
+use crate::server::replicated_log::{LogEngine, Step};
 
 pub(crate) const UPLOAD: Handler = Handler { request, answer, ..PLAIN };
 pub(crate) const CANCEL: Handler = Handler { request: cancel, ..PLAIN };
@@ -38,8 +38,8 @@ pub(crate) struct LocalFiles {
     pub(crate) free_bytes: Option<u64>,
     /// The last file that the latest sweep has looked for.
     swept_to: Index,
-    /// The number of files up to that one that this server lacks.
-    missing: u64,
+    /// The files up to that one that this server lacks.
+    missing: BTreeSet<Index>,
     /// The later files that it has.
     arrived: BTreeSet<Index>,
     /// Wakes the threads that fetch them.
@@ -53,23 +53,25 @@ impl LocalFiles {
         self.wake.push(wake);
     }
 
-    /// This server lacks `missing` of the files up to `swept_to`.
-    pub(crate) fn note_sweep(&mut self, swept_to: Index, missing: u64) {
+    /// Of the files up to `swept_to`, this server lacks the `missing` ones.
+    pub(crate) fn note_sweep(&mut self, swept_to: Index, missing: BTreeSet<Index>) {
         (self.swept_to, self.missing) = (swept_to, missing);
         self.arrived = self.arrived.split_off(&(swept_to + 1));
     }
 
-    /// The disk is a cache, so new files need not arrive. `missing` files are neither there nor in the bucket.
-    pub(crate) fn note_cache(&mut self, missing: u64) {
+    /// The disk is a cache, so new files need not arrive. The `missing` files are neither there nor in the bucket.
+    pub(crate) fn note_cache(&mut self, missing: BTreeSet<Index>) {
         self.note_sweep(Index::MAX - 1, missing);
     }
 
-    /// For STATUS: how many files this server lacks. A file that is newer than the last sweep counts until it has arrived, so a
-    /// server that has just caught up never looks complete.
-    pub(super) fn count_missing(&self, storage: &ReplicatedStorage) -> u64 {
-        let newer = storage.files.files_after(self.swept_to);
-        let awaited = newer.filter(|(at, it)| it.hash.is_some() && !self.arrived.contains(at));
-        self.missing + awaited.count() as u64
+    /// A check or a transfer has shown whether this server has a sound copy of `file`.
+    pub(crate) fn note_file(&mut self, file: Index, is_sound: bool) {
+        match (file <= self.swept_to, is_sound) {
+            (true, true) => _ = self.missing.remove(&file),
+            (true, false) => _ = self.missing.insert(file),
+            (false, true) => _ = self.arrived.insert(file),
+            (false, false) => _ = self.arrived.remove(&file),
+        }
     }
 
     /// Refuses `msg` unless this server can store `upload`.
@@ -101,6 +103,22 @@ impl LocalFiles {
         }
         Ok(())
     }
+}
+
+/// For STATUS: how many files this server lacks. A file that is newer than the last sweep counts until it has arrived, so a server that
+/// has just caught up never looks complete.
+///
+/// An upload without a message counts only once it is durable. Before that nobody was promised its bytes, and they may never come: the
+/// sender has given up, or the other site has dropped the original. Such an upload stays reserved for a day.
+pub(crate) fn count_missing(engine: &LogEngine) -> u64 {
+    let (files, local) = (&engine.storage.files, &engine.services.files);
+    let swept = local.missing.iter().filter_map(|number| files.file(*number));
+    let newer = files
+        .files_after(local.swept_to)
+        .filter(|(number, file)| file.hash.is_some() && !local.arrived.contains(number));
+    let is_promised =
+        |file: &&KnownFile| file.waiting().is_none_or(|upload| is_durable(engine, upload));
+    swept.chain(newer.map(|(_, file)| file)).filter(is_promised).count() as u64
 }
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
@@ -198,7 +216,7 @@ pub(crate) fn file_path(
 
 /// Tells all servers that this one has synced an upload.
 pub(crate) fn report_synced(engine: &mut LogEngine, core: &Core, synced: &FileSynced, step: &Step) {
-    engine.services.files.arrived.insert(synced.file);
+    engine.services.files.note_file(synced.file, true);
     let entry = Message::of(Kind::FileSynced, "").with_id(format!("file-{}", synced.file));
     engine.forward(NOBODY, &operator_session(core, NOBODY), entry.with_content(synced), step);
 }

@@ -35,7 +35,6 @@ impl Services {
 
     /// Adds their figures to `status`.
     pub(super) fn describe(&self, storage: &ReplicatedStorage, status: &mut ClusterStatus) {
-        status.missing_files = self.files.count_missing(storage);
         status.pushes = Some(self.push.status(storage));
     }
 }

@@ -121,6 +121,7 @@ impl Localiser<'_, '_> {
             self.files(
                 &msg.sender_id,
                 files,
+                &[],
                 self.cx.step.now < self.arrival.at + BLOCKING_FETCH_MAX,
             )?;
         }
@@ -133,8 +134,11 @@ impl Localiser<'_, '_> {
             .then_some(())?;
         row.target = storage.stamps().index_of(room_id, row.target).ok()?;
         storage.messages.must_have_target(room_id, row.target).ok()?;
-        if let Body::Said { msg, files, .. } = &mut row.body {
-            self.files(&msg.sender_id, files, false)?;
+        if let Body::Said { msg, files, .. } = &mut row.body
+            && !files.is_empty()
+        {
+            let originals = storage.stamps().originals_of(msg);
+            self.files(&msg.sender_id, files, &originals, false)?;
         }
         Some(())
     }
@@ -152,7 +156,7 @@ impl Localiser<'_, '_> {
             storage.sites.has_rules(V0_5),
         );
         let index = self.target(&entry.room_id, index, about.as_ref(), 0)?;
-        if self.files(&entry.sender_id, files, true).is_none() {
+        if self.files(&entry.sender_id, files, &[], true).is_none() {
             if self.cx.step.now
                 < self.arrival.at + if has_rules_0_5 { FETCH_MAX } else { BLOCKING_FETCH_MAX }
             {
@@ -171,10 +175,10 @@ impl Localiser<'_, '_> {
                 if person.photo.as_ref().map(|it| it.hash)
                     != storage.files.photo_of(&storage.people, name).map(|it| it.hash) =>
             {
-                self.files(name, person.photo.as_mut_slice(), false)
+                self.files(name, person.photo.as_mut_slice(), &[], false)
             }
             Value::Granted if let Some(picture) = storage.files.lacking_emoji(name) => {
-                self.files("", &mut [picture], false)
+                self.files("", &mut [picture], &[], false)
             }
             Value::Rules(rules)
                 if self
@@ -204,7 +208,14 @@ impl Localiser<'_, '_> {
     }
 
     /// Gives the `files` of `user` numbers of this site, for the entry that is appended next. A home `needs_bytes` on a majority first.
-    fn files(&mut self, user: &str, files: &mut [FileCopy], needs_bytes: bool) -> Option<()> {
+    /// The sender's site has the `originals`, and needs no copies.
+    fn files(
+        &mut self,
+        user: &str,
+        files: &mut [FileCopy],
+        originals: &[Index],
+        needs_bytes: bool,
+    ) -> Option<()> {
         if files.is_empty() {
             return Some(());
         }
@@ -213,9 +224,11 @@ impl Localiser<'_, '_> {
         for file in files {
             file.shared.upload.preview =
                 file.shared.upload.preview.and_then(|it| numbers.get(&it).copied());
-            let Some(upload) =
-                self.cx.storage().files.upload_like(&self.cx.storage().people, user, file)
-            else {
+            let Some(upload) = self.cx.storage().files.upload_like(
+                &self.cx.storage().people,
+                (user, file),
+                originals,
+            ) else {
                 let reserve = Change::File {
                     user: user.into(),
                     source: self.arrival.from.clone(),

@@ -128,7 +128,7 @@ impl FileService<'_> {
             }
         }
         rounds.status.unmoved = 0;
-        let mut missing = 0;
+        let mut missing = BTreeSet::new();
         for id in elsewhere {
             if rounds.absent.contains(&id) || cache.look_up(id)?.is_none() {
                 // The next round moves the file of another site to the bucket. What the bucket of another cluster lacks is on every disk.
@@ -136,11 +136,9 @@ impl FileService<'_> {
                     || self.look(|engine, _| {
                         engine.storage.files.file(id.0).is_some_and(|it| it.source.is_some())
                     });
-                missing += u64::from(
-                    !(rounds.absent.insert(id)
-                        && is_copy
-                        && self.fetch(id, super::Reach::ThisSite)),
-                );
+                let is_fetched =
+                    rounds.absent.insert(id) && is_copy && self.fetch(id, super::Reach::ThisSite);
+                missing.extend((!is_fetched).then_some(id.0));
             }
         }
         if !self.keeps_all() {

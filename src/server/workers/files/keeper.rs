@@ -123,21 +123,19 @@ impl FileService<'_> {
         present.retain(|id| !self.checks.has_failed(*id));
         let is_new_day = checked_day.replace(day) != Some(day);
         let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
-        let mut missing = wanted.difference(&present).count() as u64;
+        let missing = wanted.difference(&present).map(|id| id.0).collect();
         let swept_to = wanted.last().map_or(0, |id| id.0);
-        let tell = |missing| self.shell.tell_files(|files| files.note_sweep(swept_to, missing));
+        self.shell.tell_files(|files| files.note_sweep(swept_to, missing));
         // The newest first: people look at those.
         let absent = wanted.iter().rev().filter(|id| !present.contains(id));
         for id in absent.chain(wanted.intersection(&present).filter(is_due)) {
-            tell(missing);
             if self.in_use.is_stopped() {
                 break;
             }
             self.fetch_uploads();
-            missing = missing + u64::from(present.contains(id))
-                - u64::from(self.mend(*id, Reach::ThisSite));
+            let is_sound = self.mend(*id, Reach::ThisSite);
+            self.shell.tell_files(|files| files.note_file(id.0, is_sound));
         }
-        tell(missing);
         Ok(rest)
     }
 
