@@ -67,6 +67,23 @@ class Recovery(MachineCase):
         self.assertEqual([ann.texts(spare, "board"), bob.texts(lyon, "shop")], [["in the backup"], ["at lyon", "from main"]])
         self.assertGreaterEqual(bob.ask(lyon, "GET", "rooms/board/messages")[0], 403)
 
+    def test_a_restored_first_site_makes_no_account_before_it_has_met_another_site(self):
+        (main, lyon, spare), backup = self.machines(3), self.folder() / "backup"
+        main.set_up("init")
+        self.link(main, lyon)
+        run("backup", main.data, backup, "--key-file", main.key)
+        kim = Bot(lyon, "kim")
+        main.close()
+        lyon.close()
+        spare.set_up("init", "--restore", backup, "--key-file", main.key)
+        spare.operate("site", "resume", "--yes")
+        until("it goes on alone", lambda: "this site is linked" in spare.operate("site", "list").stdout)
+        self.assertIn("another site may have an account", spare.operate("user", "add", "kim", "--bot", code=1).stderr)
+        lyon.boot()
+        until("it makes accounts again", lambda: spare.operate("user", "add", "lee", "--bot", code=None).returncode == 0)
+        spare.operate("user", "add", "kim", "--bot", code=1)
+        kim.post(lyon, "shop", "still mine")
+
     def test_removing_the_site_with_the_backups_needs_consent_and_is_reported(self):
         main, lyon = self.machines(2)
         main.set_up("init", "--backup-to", self.folder())

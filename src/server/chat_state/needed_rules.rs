@@ -82,6 +82,7 @@ impl Overview<'_> {
                 is_0_4
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
                     || is_0_7 && site.needs_rules_0_7(&state.sites)
+                    || version == V0_8 && site.needs_rules_0_8(&state.sites)
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,

@@ -98,6 +98,10 @@ impl SiteEntry {
     pub(super) fn needs_rules_0_7(&self, _: &Sites) -> bool {
         false
     }
+
+    pub(super) fn needs_rules_0_8(&self, _: &Sites) -> bool {
+        false
+    }
 }
 
 impl ReplicatedStorage {

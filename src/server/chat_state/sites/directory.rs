@@ -354,6 +354,7 @@ impl ReplicatedStorage {
     /// Makes `site` the home of `subject`, if this is the first site and the name is free. While it catches up, a name may only seem new.
     pub(crate) fn grant(&mut self, subject: &Subject, site: String) {
         if self.sites.directory.may_grant(subject)
+            && !self.sites.may_lack(subject)
             && (self.sites.standing == Standing::Linked || self.stamps().version(subject) > 0)
         {
             self.move_home(subject, site);

@@ -96,6 +96,10 @@ pub(crate) struct Sites {
     /// rules, so it stays in the room's audience until this site has caught up with it, too. Only under the rules of version 0.6.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     uncompared: BTreeSet<String>,
+    /// Whether this first site has resumed after a restore, and has caught up with no other site since. It then makes no account,
+    /// because another person may have got the name after the backup. Only under the rules of version 0.8.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacks_names: bool,
     /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`].
     #[serde(default, rename = "is_upgraded", skip_serializing_if = "std::ops::Not::not")]
     has_rules_0_5: bool,
@@ -203,6 +207,13 @@ impl SiteEntry {
             Change::Parcel(parcel) => !parcel.retentions.is_empty(),
             change => matches!(change, Change::Turn(Turn::Rejoin { .. })),
         }
+    }
+
+    /// Whether the first site resumes after a restore.
+    pub(super) fn needs_rules_0_8(&self, sites: &Sites) -> bool {
+        matches!(self.change, Change::Turn(Turn::Resume(_)))
+            && sites.standing == Standing::Restored
+            && *sites.directory.first() == sites.directory.own
     }
 
     /// Whether this entry brings a quotation or buttons, deletes or edits a text, changes a home, or drops a room.

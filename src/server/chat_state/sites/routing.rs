@@ -99,6 +99,9 @@ impl Sites {
         let unavailable = |reason| Denial::SiteBecause((Cause::SiteUnavailable, reason));
         let denial = match sites.standing {
             Standing::Restored | Standing::Removed => Denial::Site(sites.standing.meaning()),
+            Standing::Linked if sites.may_lack(subject) => unavailable(
+                "this site was restored, and another site may have an account with this name; try again when one of them can be reached",
+            ),
             _ if home != present && !is_stored() => {
                 Denial::Site("the site of this room was removed")
             }

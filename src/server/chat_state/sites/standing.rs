@@ -16,14 +16,14 @@ use serde::{Deserialize, Serialize};
 use super::directory::{Class, Record, Subject, Value};
 use super::outbox::RemoteRequest;
 use super::views::{Publisher, Router};
-use super::{Notice, moves};
+use super::{Notice, Sites, moves};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit;
 use crate::domain::ids::partners;
 use crate::domain::{Cause, ClusterId, Index, Kind};
 
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
 use crate::server::chat_state::{Denial, Now, ReplicatedStorage};
 
 pub(crate) use crate::domain::content::sites::Standing;
@@ -171,6 +171,18 @@ impl Publisher<'_> {
     }
 }
 
+impl Sites {
+    fn has_compared_with_nobody(&self) -> bool {
+        !self.uncompared.is_empty()
+            && self.directory.others().all(|site| self.uncompared.contains(site))
+    }
+
+    /// Whether `subject` is an account that this site does not know, although another site may have it.
+    pub(super) fn may_lack(&self, subject: &Subject) -> bool {
+        self.lacks_names && subject.class == Class::Person && self.directory.home(subject).is_none()
+    }
+}
+
 impl Router<'_> {
     /// Refuses a cluster whose names could clash with those of a chat.
     pub(crate) fn must_be_blank(self) -> Result<(), Denial> {
@@ -236,6 +248,9 @@ impl ReplicatedStorage {
             (Turn::Resume(site), Standing::Restored) => {
                 self.publisher().publish(own, Value::Site(site));
                 self.sites.unreachable.clear();
+                let directory = &self.sites.directory;
+                self.sites.lacks_names =
+                    self.now.has_rules(V0_8) && *directory.first() == directory.own;
                 self.publisher().begin(Standing::CatchingUp);
                 self.trail.note_always(audit::Record::new(RESUMED, "", ""));
             }
@@ -244,6 +259,7 @@ impl ReplicatedStorage {
                 if self.now.has_rules(V0_6) {
                     self.sites.uncompared = self.sites.unreachable.keys().cloned().collect();
                 }
+                self.sites.lacks_names &= self.sites.has_compared_with_nobody();
                 self.reopen_lost_rooms();
                 self.publisher().begin(Standing::Linked);
             }
