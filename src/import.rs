@@ -87,6 +87,7 @@ pub(crate) fn run(
     export.read(&mut planner)?;
     let (mut plan, spool) = planner.finish()?;
     let sorted = &spool.sort().map_err(spool_fault)?;
+    posts::compare(&mut plan, sorted, export, link)?;
     plan.report.rights = access.differences(&plan);
     plan.items.iter().for_each(|item| plan.report.note_extra(item, options.now_ms));
     let timers = plan.items.extract_if(.., |item| matches!(item, ImportItem::Timer(..))).collect();
@@ -106,7 +107,7 @@ pub(crate) fn run(
     let (real, file_bytes_max) = ((!options.is_dry).then_some(&mut *link), survey.file_bytes_max);
     let mut sender = Sender { plan: &mut plan, sorted, export, link: real, file_bytes_max };
     let sent = emoji::send_all(&mut sender)
-        .and_then(|()| sender.send_all(progress))
+        .and_then(|()| sender.send_all(options.now_ms, progress))
         .and_then(|()| sender.send_timers(timers));
     sent.map_err(|error| {
         ImportError(format!("{error}; the same command goes on where this one has stopped"))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan::{Plan, PlannedRoom};
-use super::posts::is_postponed;
+use super::posts::Fate;
 use super::records::{ImportError, PersonKind};
 use super::spool::Sorted;
 use super::spool_fault;
@@ -40,7 +40,7 @@ impl Access {
 
     /// A sentence for each right that the export does not give.
     pub(super) fn differences(&self, plan: &Plan) -> Vec<String> {
-        let (of_people, of_rooms) = self.compare(plan);
+        let (of_people, of_rooms) = self.compare(plan, true);
         of_people.into_iter().chain(of_rooms.into_iter().flatten()).collect()
     }
 
@@ -54,27 +54,29 @@ impl Access {
         self.differences(plan).into_iter().filter(|line| !kept.contains(line)).collect()
     }
 
-    /// The differences of the accounts, and that of each room.
-    fn compare(&self, plan: &Plan) -> (Vec<String>, Vec<Option<String>>) {
+    /// The differences of the accounts, and that of each room. A disabled account reads nothing, so its role counts only `with_disabled`.
+    fn compare(&self, plan: &Plan, with_disabled: bool) -> (Vec<String>, Vec<Option<String>>) {
         let (mut lines, mut former) = (plan.demoted.clone(), BTreeSet::new());
         for person in plan.people.values().filter(|person| person.is_known) {
             let Some(name) = person.name.as_deref() else { continue };
-            let what = match person.kind {
-                PersonKind::Guest if !self.restricted.contains(name) => "a guest",
-                PersonKind::Former => "deactivated or missing",
-                _ => continue,
-            };
-            former.extend((person.kind == PersonKind::Former).then_some(name));
-            if !self.disabled.contains(name) {
-                lines.push(format!("{name} is {what} in the export, but not here"));
+            former.extend(person.is_disabled.then_some(name));
+            let is_enabled = !self.disabled.contains(name);
+            if person.is_disabled && is_enabled {
+                lines.push(format!("{name} is deactivated or missing in the export, but not here"));
+            }
+            if person.kind == PersonKind::Guest
+                && !self.restricted.contains(name)
+                && (is_enabled || with_disabled)
+            {
+                lines.push(format!("{name} is a guest in the export, but not here"));
             }
         }
         (lines, plan.rooms.iter().map(|it| self.excess(it, &former)).collect())
     }
 
-    /// Fails if new messages among `sorted` would reach somebody whom the export keeps out.
+    /// Fails if new messages or files among `sorted` would reach somebody whom the export keeps out.
     pub(super) fn check(&self, plan: &Plan, sorted: &Sorted) -> Result<(), ImportError> {
-        let (mut lines, mut of_rooms) = self.compare(plan);
+        let (mut lines, mut of_rooms) = self.compare(plan, false);
         if lines.is_empty() && of_rooms.iter().all(Option::is_none) {
             return Ok(());
         }
@@ -82,8 +84,11 @@ impl Access {
         for read in sorted.posts() {
             let (key, post) = read.map_err(spool_fault)?;
             let number = plan.numbers[&post.room];
-            let runs = &plan.rooms[number].runs;
-            if !runs.contain(key) || post.attachments.iter().any(|it| is_postponed(it, key, runs)) {
+            let mut fates =
+                plan.earlier.get(&(number, key)).into_iter().flat_map(|post| &post.fates);
+            if !plan.rooms[number].runs.contain(key)
+                || fates.any(|fate| matches!(fate, Fate::Postponed | Fate::Lacking(_)))
+            {
                 has_news = true;
                 lines.extend(of_rooms[number].take());
             }

@@ -3,6 +3,7 @@
 //! All entries are listed first, and are then opened by their number. A name is only ever compared: nothing is unpacked, and no name from
 //! an export becomes a path. Symbolic links are not followed.
 
+use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use unicode_normalization::UnicodeNormalization;
 use zip::ZipArchive;
 use zip::result::ZipError;
 
-use super::records::{Attachment, ImportError, Opened};
+use super::records::{Attachment, ImportError, Opened, Sink};
 
 /// The most entries. Slack makes one for each day of each channel.
 const ENTRIES_MAX: usize = 2_000_000;
@@ -40,8 +41,17 @@ impl Listing<'_> {
         self.0.binary_search_by(|entry| (*entry.name).cmp(&name)).ok()
     }
 
+    /// Reports the entries that are files by `is_file`, and have not become an [attachment](Self::attachment).
+    pub(super) fn report_unused(self, is_file: impl Fn(&str) -> bool, sink: &mut dyn Sink) {
+        for entry in self.0.iter().filter(|entry| !entry.is_used.get() && is_file(&entry.name)) {
+            sink.found(0, 1);
+            sink.left_out("files that no message has, or second copies", &entry.name);
+        }
+    }
+
     /// The entry `number` as a file that people see as `name`.
     pub(super) fn attachment(self, number: usize, name: &str) -> Attachment {
+        self.0[number].is_used.set(true);
         Attachment {
             name: name.into(),
             size: self.0[number].size,
@@ -57,6 +67,7 @@ pub(super) struct Entry {
     pub(super) size: u64,
     /// Its index in the source.
     index: usize,
+    is_used: Cell<bool>,
 }
 
 enum Source {
@@ -138,7 +149,7 @@ impl Archive {
             part.starts_with("._") || ["__MACOSX", ".DS_Store", "Thumbs.db"].contains(&part)
         };
         if !name.split('/').any(is_litter) {
-            self.entries.push(Entry { name: name.into(), size, index });
+            self.entries.push(Entry { name: name.into(), size, index, is_used: false.into() });
         }
         if self.entries.len() > ENTRIES_MAX {
             let problem =

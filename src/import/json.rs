@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use serde_json::Value;
 
-use super::records::ImportError;
+use super::records::{ImportError, Sink};
 use crate::domain::input::json::{parse, repaired};
 use crate::system::text::Utf8;
 
@@ -17,6 +17,25 @@ pub(super) const VALUES_MAX: usize = 200_000;
 
 const BOM: &[u8] = "\u{feff}".as_bytes();
 const REMEDY: &str = "repair the export, or make it again";
+
+/// The JSON pointer of a field that is not imported, and the words for [`Sink::left_out`].
+pub(super) type Unused = (&'static str, &'static str);
+
+/// Reports each of the `unused` fields that has content in `value`.
+pub(super) fn report_unused(value: &Value, unused: &[Unused], example: &str, sink: &mut dyn Sink) {
+    let has_content = |field: &Value| match field {
+        Value::Null | Value::Bool(false) => false,
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+        Value::Bool(true) | Value::Number(_) => true,
+    };
+    for (pointer, what) in unused {
+        if value.pointer(pointer).is_some_and(has_content) {
+            sink.left_out(what, example);
+        }
+    }
+}
 
 /// Passes each element of the array in the file `name` to `each`.
 pub(super) fn elements(

@@ -11,7 +11,7 @@ use super::records::ImportError;
 use crate::client::QueryError;
 use crate::client::status_query::{connected, is_safe, refused, wait_for};
 use crate::config::is_loopback;
-use crate::domain::content::import::{FoundPost, Import, ImportItem, PostKey, Survey};
+use crate::domain::content::import::{FoundPost, Import, ImportItem, PostKey, StoredPart, Survey};
 use crate::domain::content::{ClusterStatus, FilePath, Upload};
 use crate::domain::ids::Name;
 use crate::domain::{ClusterName, Index, Kind, Message};
@@ -126,8 +126,21 @@ impl Link {
         key: PostKey,
     ) -> Result<Option<Index>, ImportError> {
         self.flush()?;
+        Ok(self.find(source, key)?.index)
+    }
+
+    /// The messages that earlier imports have made of that post.
+    pub(super) fn parts_of(
+        &mut self,
+        source: String,
+        key: PostKey,
+    ) -> Result<Vec<StoredPart>, ImportError> {
+        self.find(source, key)?.parts.ok_or_else(|| unexpected("it is older than version 0.8"))
+    }
+
+    fn find(&mut self, source: String, key: PostKey) -> Result<FoundPost, ImportError> {
         let answer = self.ask(&Import { find: Some((source, key)), ..Import::default() })?;
-        answer.content.parse().map(|FoundPost { index }| index).map_err(unexpected)
+        answer.content.parse().map_err(unexpected)
     }
 
     /// Stores `bytes` on a majority, as a file of the account `by`. Returns its number.

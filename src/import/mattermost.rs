@@ -13,17 +13,23 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use self::directory::{Directory, conversation, former};
-use super::archive::{Archive, Listing};
-use super::json::{self, Fault, VALUES_MAX, list, text};
-use super::records::{
-    Attachment, Export, ImportError, Opened, Person, PersonKind, Post, Reaction, Sink,
-};
+use self::directory::{Directory, conversation};
+use super::archive::{Archive, Listing, comparable};
+use super::json::{self, Fault, Unused, VALUES_MAX, list, report_unused, text};
+use super::records::{Attachment, Export, ImportError, Opened, Person, Post, Reaction, Sink};
 use crate::domain::input::json::{check, count, parse};
 use crate::gateway::slack_text;
 
 /// How the name of the file of lines ends, the most likely first.
 const ENDINGS: [&str; 3] = ["import.jsonl", ".jsonl", ".json"];
+
+/// The length of Mattermost's ids.
+const ID_BYTES: usize = 26;
+const UNUSED_OF_POST: [Unused; 3] = [
+    ("/flagged_by", "marks of saved messages"),
+    ("/thread_followers", "choices to follow a thread"),
+    ("/priority", "priorities of messages"),
+];
 
 struct Mattermost {
     archive: Archive,
@@ -78,7 +84,8 @@ impl Export for Mattermost {
             return Err(ImportError(format!("{} is empty; make the export again", self.name)));
         }
         directory.finish(sink);
-        let (files, input) = self.archive.read(self.lines);
+        let (entries, input) = self.archive.read(self.lines);
+        let files = &Files::new(entries);
         json::lines(&self.name, input, |line, done| {
             sink.progress(size.saturating_add(4 * done.min(size)), size.saturating_mul(5));
             let (kind, body) = parts(line)?;
@@ -86,7 +93,9 @@ impl Export for Mattermost {
                 emoji(&Value::deserialize(body)?, files, sink);
             }
             if is_post(&kind) { thread(body, files, sink) } else { Ok(()) }
-        })
+        })?;
+        entries.report_unused(|name| name.contains('/'), sink);
+        Ok(())
     }
 
     fn open(&mut self, attachment: &Attachment) -> Opened<'_> {
@@ -94,13 +103,37 @@ impl Export for Mattermost {
     }
 }
 
-fn find(files: Listing, path: &str) -> Option<usize> {
-    files.find(&format!("data/{path}")).or_else(|| files.find(path))
+/// The entries of an export, by the paths in its lines.
+struct Files<'a> {
+    entries: Listing<'a>,
+    by_id: BTreeMap<&'a str, usize>,
 }
 
-fn emoji(line: &Value, files: Listing, sink: &mut dyn Sink) {
-    match find(files, text(&line["image"])) {
-        Some(number) => sink.emoji(files.attachment(number, text(&line["name"]))),
+/// The end `ID/NAME` of the `path` of a file. Any other end could also be that of another file.
+fn id_in(path: &str) -> Option<&str> {
+    let (folders, name) = path.rsplit_once('/')?;
+    let id = folders.rsplit('/').next()?;
+    let is_id = id.len() == ID_BYTES && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    is_id.then(|| &path[path.len() - name.len() - 1 - ID_BYTES..])
+}
+
+impl<'a> Files<'a> {
+    fn new(entries: Listing<'a>) -> Self {
+        let ids = entries.0.iter().map(|entry| id_in(&entry.name)).zip(0..);
+        Self { entries, by_id: ids.filter_map(|(id, number)| Some((id?, number))).collect() }
+    }
+
+    /// The file at `path`, or with the same id in another folder. People see it as `name`.
+    fn find(&self, path: &str, name: &str) -> Option<Attachment> {
+        let exact = self.entries.find(&format!("data/{path}")).or_else(|| self.entries.find(path));
+        let number = exact.or_else(|| self.by_id.get(id_in(&comparable(path))?).copied())?;
+        Some(self.entries.attachment(number, name))
+    }
+}
+
+fn emoji(line: &Value, files: &Files, sink: &mut dyn Sink) {
+    match files.find(text(&line["image"]), text(&line["name"])) {
+        Some(picture) => sink.emoji(picture),
         None => sink.left_out("emoji whose pictures the export lacks", text(&line["name"])),
     }
 }
@@ -122,7 +155,7 @@ fn parts(line: &str) -> Result<(String, &RawValue), Fault> {
 }
 
 /// Passes on a message and its replies, which are parsed one at a time.
-fn thread(body: &RawValue, files: Listing, sink: &mut dyn Sink) -> Result<(), Fault> {
+fn thread(body: &RawValue, files: &Files, sink: &mut dyn Sink) -> Result<(), Fault> {
     let mut fields = Fields::deserialize(body)?;
     let replies =
         fields.remove("replies").map(Option::<Vec<&RawValue>>::deserialize).transpose()?;
@@ -151,20 +184,30 @@ fn post(
     message: &Value,
     team: &str,
     room: &str,
-    files: Listing,
+    files: &Files,
     sink: &mut dyn Sink,
 ) -> Option<Post> {
     let (kind, source) = (text(&message["type"]), text(&message["message"]));
     let user = text(&message["user"]).to_lowercase();
+    let shared = list(&message["attachments"]).iter().map(|file| {
+        let path = text(&file["path"]);
+        let name = path.rsplit('/').next().unwrap_or_default();
+        (path, name, files.find(path, name))
+    });
+    let shared: Vec<_> = shared.collect();
+    sink.found(1, shared.len());
     if kind.starts_with("system_") {
         sink.left_out("notices of joins, topics and other changes", room);
+        sink.left_out_files(shared.len());
         return None;
     }
     let Some(time_ms) = message["create_at"].as_u64().filter(|_| !user.is_empty()) else {
         sink.skipped("messages without a time or a sender", room);
+        sink.left_out_files(shared.len());
         return None;
     };
-    let person = webhook_of(&message["props"]).unwrap_or_else(|| former(&user));
+    report_unused(message, &UNUSED_OF_POST, room, sink);
+    let person = webhook_of(&message["props"]).unwrap_or_else(|| Person::unlisted(&user));
     let sender = person.id.clone();
     sink.person(person);
     // `/me` puts marks around its text.
@@ -177,10 +220,9 @@ fn post(
     let (mut attachments, mut checksum) = (Vec::new(), crc32fast::Hasher::new());
     checksum.update(source.as_bytes());
     checksum.update(cards.to_string().as_bytes());
-    for path in list(&message["attachments"]).iter().map(|file| text(&file["path"])) {
-        let name = path.rsplit('/').next().unwrap_or_default();
-        if let Some(number) = find(files, path) {
-            attachments.push(files.attachment(number, name));
+    for (path, name, found) in shared {
+        if let Some(attachment) = found {
+            attachments.push(attachment);
         } else {
             sink.left_out("files that the export names but does not contain", name);
             lines.push(format!("📎 {name}"));
@@ -215,7 +257,7 @@ fn webhook_of(props: &Value) -> Option<Person> {
         id: format!("webhook:{name}"),
         name: name.into(),
         display_name: name.into(),
-        kind: PersonKind::Bot,
+        is_bot: true,
         ..Person::default()
     })
 }

@@ -8,6 +8,7 @@ mod rooms;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{Names, readable};
+use super::posts::Earlier;
 use super::records::{Attachment, ImportError, Person, PersonKind, Post, Room, Sink};
 use super::report::Report;
 use super::spool::Spool;
@@ -15,14 +16,14 @@ use super::{Options, Progress, Stage, spool_fault};
 use crate::domain::content::archive::ArchivedReferences;
 use crate::domain::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::import::{
-    Fact, ImportItem, ImportedPerson, Limit, Runs, SLACK_EXPORT, Survey,
+    Ages, Fact, ImportItem, ImportedPerson, Limit, PostKey, Runs, SLACK_EXPORT, Survey,
 };
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
-use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7, V0_8};
 
 /// The end of the year 9999, in milliseconds since 1970.
 pub(super) const TIME_MAX_MS: u64 = 253_402_300_799_999;
@@ -46,6 +47,11 @@ pub(super) struct Plan {
     pub(super) emoji: BTreeSet<String>,
     /// By the source of a room: the number of its imported posts that this run has not met yet.
     pub(super) unmet: BTreeMap<String, u64>,
+    /// What earlier imports have brought of each post with files, by the number of its room and its key.
+    pub(super) earlier: BTreeMap<(usize, PostKey), Earlier>,
+    /// The number of attachments in the spool, without those of the posts that were sent.
+    pub(super) spooled_files: usize,
+    pub(super) ages: Ages,
     /// The accounts that are no members.
     roles: BTreeMap<String, Role>,
     /// A sentence for each account of an earlier import that has a higher role here than in the export.
@@ -63,6 +69,9 @@ pub(super) struct PlannedPerson {
     /// The address for the invitation, which may be empty; `None` if the person gets none.
     pub(super) email: Option<String>,
     pub(super) kind: PersonKind,
+    pub(super) is_disabled: bool,
+    /// See [`Person::is_colleague`].
+    is_colleague: bool,
     /// Whether the account comes from an earlier import, and not from `--same`.
     pub(super) is_known: bool,
     /// The number of its rooms.
@@ -137,9 +146,11 @@ impl<'a> Planner<'a> {
         user_names.taken.extend(accounts.iter().cloned().chain([CHANNEL, HERE].map(String::from)));
         Ok(Self {
             plan: Plan {
-                rules: [V0_3, V0_4, V0_5, V0_7][usize::from(survey.upgraded)
+                rules: [V0_3, V0_4, V0_5, V0_7, V0_8][usize::from(survey.upgraded)
                     + usize::from(survey.migrated)
-                    + usize::from(survey.quotations)],
+                    + usize::from(survey.quotations)
+                    + usize::from(survey.late_files)],
+                ages: std::mem::take(&mut survey.ages),
                 emoji: std::mem::take(&mut survey.emoji),
                 unmet: std::mem::take(&mut survey.posts),
                 roles: std::mem::take(&mut survey.roles),
@@ -210,25 +221,20 @@ impl<'a> Planner<'a> {
                 .report
                 .changed
                 .add("people that the export does not list, as disabled accounts", id);
-            self.person(Person {
-                id: id.into(),
-                name: id.into(),
-                kind: PersonKind::Former,
-                ..Person::default()
-            });
+            self.person(Person::unlisted(id));
         }
         self.plan.people.get(id)?.name.clone()
     }
 
     /// Plans what `person` is, other than a member. An account that `exists` does not change.
     fn limit(&mut self, person: &Person, source: &str, name: &str, exists: bool) {
-        let of_kind = match person.kind {
-            PersonKind::Member => None,
-            PersonKind::Guest => Some(Limit::Restricted),
-            PersonKind::Former => Some(Limit::Disabled),
-            PersonKind::Bot => Some(Limit::Bot),
-        };
-        let limits = of_kind.into_iter().chain(person.needs_factor.then_some(Limit::Factor));
+        let facts = [
+            (Limit::Restricted, person.kind == PersonKind::Guest),
+            (Limit::Disabled, person.is_disabled),
+            (Limit::Bot, person.is_bot),
+            (Limit::Factor, person.needs_factor),
+        ];
+        let limits = facts.into_iter().filter_map(|(limit, holds)| holds.then_some(limit));
         let Plan { items, report, roles, demoted, rules, .. } = &mut self.plan;
         let here = roles.get(name).copied().unwrap_or(Role::Member);
         // Of the roles, only that of a restricted guest follows a later export.
@@ -252,7 +258,7 @@ impl<'a> Planner<'a> {
                 name,
             );
         }
-        if person.kind == PersonKind::Bot && !exists {
+        if person.is_bot && !exists {
             report.lost.add(
                 "logins of bots, which get no invitation, but `roundtable user token NAME`",
                 name,
@@ -288,13 +294,12 @@ impl Sink for Planner<'_> {
         let source = self.source_of("person", &person.id);
         let known = self.known_people.get(&source).cloned();
         let is_meant = |(exported, name): &(String, Name)| {
-            let is_named =
-                person.kind != PersonKind::Bot && exported.eq_ignore_ascii_case(&person.name);
+            let is_named = !person.is_bot && exported.eq_ignore_ascii_case(&person.name);
             (is_named || *exported == person.id)
                 && known.as_ref().is_none_or(|it| it.as_deref() == Some(name))
         };
         let same = self.unmatched.iter().position(is_meant).map(|at| self.unmatched.remove(at).1);
-        let (exists, is_guest) = (same.is_some(), person.kind == PersonKind::Guest);
+        let (exists, is_guest) = (same.is_some(), person.kind != PersonKind::Member);
         let (role, is_restricted) =
             person.role.unwrap_or((if is_guest { Role::Guest } else { Role::Member }, is_guest));
         let is_known = known.is_some() && !exists;
@@ -304,7 +309,10 @@ impl Sink for Planner<'_> {
         } else {
             let name = same.unwrap_or_else(|| self.new_user_name(&person));
             self.plan.report.added.people += 1;
-            if is_guest && !exists {
+            if person.kind == PersonKind::Unknown && !exists {
+                let what = "disabled accounts of unknown role, which are restricted guests until `roundtable user role NAME member`";
+                self.plan.report.lost.add(what, &name);
+            } else if is_guest && !exists {
                 let what = if self.plan.rules >= V0_4 {
                     "guests, who see only their own rooms"
                 } else {
@@ -320,16 +328,17 @@ impl Sink for Planner<'_> {
                 role,
                 unrestricted: role == Role::Guest && !is_restricted,
                 slack_id: self.slack_id(&person.id, ['U', 'W']),
-                disabled: is_guest && self.plan.rules < V0_4 || person.kind == PersonKind::Former,
+                disabled: is_guest && self.plan.rules < V0_4 || person.is_disabled,
             }));
             Some(name)
         };
         self.limit(&person, &source, name.as_deref().unwrap_or_default(), exists);
-        let is_invited = !exists && (is_guest || person.kind == PersonKind::Member);
-        let email = is_invited.then_some(person.email);
+        let (kind, is_disabled, is_colleague) =
+            (person.kind, person.is_disabled, person.is_colleague());
+        let email = (!exists && !person.is_bot && !is_disabled).then_some(person.email);
         self.plan.people.insert(
             person.id,
-            PlannedPerson { name, email, kind: person.kind, is_known, rooms: 0 },
+            PlannedPerson { name, email, kind, is_disabled, is_colleague, is_known, rooms: 0 },
         );
     }
 
@@ -346,9 +355,11 @@ impl Sink for Planner<'_> {
             Some(number) => {
                 self.plan.last_ms = self.plan.last_ms.max(post.time_ms);
                 self.name_of_any(&post.sender);
-                self.spool.add(&post, number as u32).map_err(spool_fault)?;
+                self.plan.spooled_files += post.attachments.len();
+                return self.spool.add(&post, number as u32).map_err(spool_fault);
             }
         }
+        self.left_out_files(post.attachments.len());
         Ok(())
     }
 
@@ -373,7 +384,9 @@ impl Sink for Planner<'_> {
     }
 
     fn timer(&mut self, by: &str, mut timer: Timer, references: ArchivedReferences) {
-        let Some(user) = self.user_name(by).map(String::from) else { return };
+        let Some(user) = self.user_name(by).map(String::from) else {
+            return self.left_out("timers of people without an account", by);
+        };
         let room_id = match partner(&timer.room_id, by) {
             Some(other) => self.user_name(other).map(|it| conversation(&user, it)),
             None => {
@@ -404,6 +417,12 @@ impl Sink for Planner<'_> {
 
     fn skipped(&mut self, what: &'static str, example: &str) {
         self.plan.report.skipped.add(what, example);
+    }
+
+    fn found(&mut self, messages: usize, files: usize) {
+        let found = &mut self.plan.report.found;
+        found.messages += messages as u64;
+        found.files += files as u64;
     }
 
     fn progress(&mut self, done: u64, total: u64) {

@@ -2,10 +2,10 @@
 
 use std::io::{self, Read};
 
-pub(super) use self::postponed::is_postponed;
+pub(super) use self::earlier::{Earlier, Fate, compare};
 use super::link::Link;
 use super::plan::{Plan, TIME_MAX_MS};
-use super::records::{self, Attachment, Export, ImportError, Post};
+use super::records::{self, Attachment, Export, FILES_OF_OTHERS, ImportError, Post};
 use super::spool::Sorted;
 use super::{Progress, Stage, spool_fault};
 use crate::domain::Index;
@@ -19,6 +19,7 @@ use crate::server::chat_state::messages::pins::PINS_MAX;
 use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
+mod earlier;
 mod postponed;
 
 /// The longest text of one message, in bytes. Its sender can still edit it.
@@ -26,9 +27,8 @@ const TEXT_BYTES_MAX: usize = 60 * 1024;
 
 /// What became of an attachment.
 enum Uploaded {
-    /// It is the file with this number.
+    /// It is the file with this number, which is 0 in a dry run.
     As(Index),
-    /// For good, or in a dry run.
     LeftOut,
     /// Its download has failed: see [`postponed`].
     Postponed,
@@ -46,17 +46,24 @@ pub(super) struct Sender<'a> {
 }
 
 impl Sender<'_> {
-    pub(super) fn send_all(&mut self, progress: Progress) -> Result<(), ImportError> {
+    /// `now_ms` is the time, in milliseconds since 1970.
+    pub(super) fn send_all(&mut self, now_ms: u64, progress: Progress) -> Result<(), ImportError> {
         // For each room: its last message that the servers have, or will get.
         let mut last = vec![None; self.plan.rooms.len()];
         for (read, done) in self.sorted.posts().zip(1..) {
             let (key, post) = read.map_err(spool_fault)?;
             let number = self.plan.numbers[&post.room];
-            self.send_postponed(&post, key, number)?;
-            self.send(&post, key, (number, &mut last[number]))?;
+            self.plan.spooled_files -= post.attachments.len();
+            if self.send(&post, key, (number, &mut last[number]))? {
+                let Plan { report, ages, rooms, .. } = &mut *self.plan;
+                report.note_age(ages, &rooms[number].name, now_ms.saturating_sub(key.0));
+            }
             last[number] = self.placeholders_of(key, number).max().or(last[number]);
             progress(Stage::Sending(self.plan.report.added.files), done, self.sorted.len() as u64);
         }
+        // The spool has dropped their posts as copies.
+        (0..self.plan.spooled_files)
+            .for_each(|_| self.plan.report.left_out.add(FILES_OF_OTHERS, ""));
         self.flush()
     }
 
@@ -69,94 +76,121 @@ impl Sender<'_> {
         self.link.as_mut().map_or(Ok(()), |link| link.push_together(items))
     }
 
-    /// Sends the parts of `post` that its room lacks. That has this `number`, and this `last` message.
+    /// Sends the parts and the files of `post` that its room lacks. That has this `number`, and this `last` message. Returns whether the
+    /// post is new.
     fn send(
         &mut self,
         post: &Post,
         first: PostKey,
         (number, last): (usize, &mut Option<PostKey>),
-    ) -> Result<(), ImportError> {
+    ) -> Result<bool, ImportError> {
         let by = self.plan.people.get(&post.sender).and_then(|it| it.name.clone());
         let text = without_controls(&post.text);
-        let (texts, groups) = (parts_of(&text), post.attachments.chunks(OF_MESSAGE_MAX));
+        let texts = parts_of(&text);
         // The files follow the text.
-        let first_with_files = texts.len().saturating_sub(1);
-        let count = texts.len().max(first_with_files + groups.len());
-        if count == 0 {
-            self.plan.report.left_out.add("messages without a text or a file", &post.id);
+        let part_of_file = |position| texts.len().saturating_sub(1) + position / OF_MESSAGE_MAX;
+        let count =
+            post.attachments.len().checked_sub(1).map_or(texts.len(), |end| part_of_file(end) + 1);
+        let key_of = |part: usize| PostKey(first.0, first.1, part as u32);
+        let runs = &self.plan.rooms[number].runs;
+        let known = (0..count).take_while(|part| runs.contain(key_of(*part))).count();
+        let Earlier { messages, fates } =
+            self.plan.earlier.remove(&(number, first)).unwrap_or_default();
+        let report = &mut self.plan.report;
+        match (count, known, &by) {
+            (0, ..) => report.left_out.add("messages without a text or a file", &post.id),
+            (_, 0, None) => {
+                let what = "messages of accounts that were removed after an earlier import";
+                report.left_out.add(what, "");
+            }
+            (_, 0, Some(_)) => report.added.messages += 1,
+            _ => {
+                self.count_known(number, by.as_ref().map(|_| messages.unwrap_or(known as u64)));
+                *last = Some(key_of(known - 1));
+            }
         }
-        for part in 0..count {
-            let key = PostKey(first.0, first.1, part as u32);
-            let attachments =
-                part.checked_sub(first_with_files).and_then(|at| groups.clone().nth(at));
-            let attachments = attachments.unwrap_or_default();
-            let (report, runs) = (&mut self.plan.report, &self.plan.rooms[number].runs);
-            if runs.contain(key) {
-                let stored = attachments.iter().filter(|it| !is_postponed(it, key, runs));
-                report.known.files += stored.count() as u64;
-                self.count_known(number, by.is_some());
-                *last = Some(key);
-                continue;
-            }
-            let Some(by) = &by else {
-                report
-                    .left_out
-                    .add("messages of accounts that were removed after an earlier import", "");
-                break;
-            };
-            report.added.messages += 1;
-            if part == 1 {
-                report
-                    .changed
-                    .add("messages that are split, for their length or their many files", &post.id);
-            }
-            let names = || attachments.iter().map(name_of).collect::<Vec<_>>().join(", ");
-            let (mut text, mut files, mut postponed) =
-                (texts.get(part).map_or_else(names, ToString::to_string), Vec::new(), Vec::new());
-            for attachment in attachments {
-                match self.upload(attachment, by)? {
-                    Uploaded::As(file) => files.push(file),
-                    Uploaded::LeftOut if part < texts.len() => {
-                        text.extend(["\n📎 ", &name_of(attachment)]);
-                    }
-                    Uploaded::LeftOut => {}
-                    Uploaded::Postponed => postponed.push(attachment),
+        let mut files = vec![Vec::new(); count];
+        for (position, file) in post.attachments.iter().enumerate() {
+            let (part, fate) = (part_of_file(position), fates.get(position).copied());
+            match fate {
+                None if by.is_none() => self.plan.report.left_out.add(FILES_OF_OTHERS, ""),
+                None => files[part].push(file),
+                Some(Fate::Lacking(_) | Fate::Unknown) if part >= known && by.is_some() => {
+                    files[part].push(file);
                 }
+                Some(fate) => self.catch_up((file, fate), post, (first, number))?,
             }
-            if let Some(references) = &post.references {
-                text = self.with_new_links(&text, references)?;
-            }
-            let of_first_part = post.references.as_ref().filter(|_| part == 0);
-            let message = ImportedPost {
-                quote: of_first_part.and_then(|references| self.quote_of(references)),
-                panel: post.panel.clone().filter(|_| part == 0 && self.takes_references()),
-                files,
-                pinned: part == 0 && post.is_pinned && self.may_pin(number),
-                in_room: post.is_in_room && self.takes_pins(),
-                room: self.plan.rooms[number].source.clone(),
-                key,
-                after: last.replace(key),
-                by: by.to_string(),
-                text,
-                action: post.is_action,
-                root: self.root_of(post, key),
-                edited_ms: post.edited_ms.filter(|ms| *ms <= TIME_MAX_MS).unwrap_or(0),
-                reactions: if part == 0 { self.reactions_of(post) } else { Vec::new() },
-            };
-            self.push_with_placeholders(message, &postponed, number)?;
         }
-        Ok(())
+        let Some(by) = by else { return Ok(false) };
+        for part in (known..count).filter(|part| *part < texts.len() || !files[*part].is_empty()) {
+            let key = key_of(part);
+            let message =
+                ImportedPost { key, after: last.replace(key), ..self.part_of(post, key, number) };
+            self.send_part(message, (post, &by), (texts.get(part).copied(), &files[part]), number)?;
+        }
+        Ok(known == 0 && count > 0)
     }
 
-    /// Counts a post within the times that the room `number` has got. If there are more of them than were imported, some are new.
-    fn count_known(&mut self, number: usize, has_sender: bool) {
+    /// The part `key` of `post` in the room `number`, without its sender, its text and its files.
+    fn part_of(&mut self, post: &Post, key: PostKey, number: usize) -> ImportedPost {
+        let is_first = key.2 == 0;
+        if key.2 == 1 {
+            let what = "messages that are split, for their length or their many files";
+            self.plan.report.changed.add(what, &post.id);
+        }
+        let references = post.references.as_ref().filter(|_| is_first);
+        ImportedPost {
+            quote: references.and_then(|references| self.quote_of(references)),
+            panel: post.panel.clone().filter(|_| is_first && self.takes_references()),
+            pinned: is_first && post.is_pinned && self.may_pin(number),
+            in_room: post.is_in_room && self.takes_pins(),
+            room: self.plan.rooms[number].source.clone(),
+            action: post.is_action,
+            root: self.root_of(post, key),
+            edited_ms: post.edited_ms.filter(|ms| *ms <= TIME_MAX_MS).unwrap_or(0),
+            reactions: if is_first { self.reactions_of(post) } else { Vec::new() },
+            ..ImportedPost::default()
+        }
+    }
+
+    /// Sends `message`, a part of `post`, with its `words` and its `attachments`. Without words it has the names of the files.
+    fn send_part(
+        &mut self,
+        message: ImportedPost,
+        (post, by): (&Post, &Name),
+        (words, attachments): (Option<&str>, &[&Attachment]),
+        number: usize,
+    ) -> Result<(), ImportError> {
+        let names = || attachments.iter().copied().map(name_of).collect::<Vec<_>>().join(", ");
+        let (mut text, mut files, mut postponed) =
+            (words.map_or_else(names, String::from), Vec::new(), Vec::new());
+        for attachment in attachments {
+            match self.upload(attachment, by)? {
+                Uploaded::As(file) => files.push(file),
+                Uploaded::LeftOut if words.is_some() => {
+                    text.extend(["\n📎 ", &name_of(attachment)])
+                }
+                Uploaded::LeftOut => {}
+                Uploaded::Postponed => postponed.push(*attachment),
+            }
+        }
+        if let Some(references) = &post.references {
+            text = self.with_new_links(&text, references)?;
+        }
+        let message = ImportedPost { by: by.to_string(), text, files, ..message };
+        self.push_with_placeholders(message, &postponed, number)
+    }
+
+    /// Counts a post within the times that the room `number` has got. It has become so many `messages`, unless its sender was removed.
+    /// If there are more such posts than were imported, some are new.
+    fn count_known(&mut self, number: usize, messages: Option<u64>) {
         let Plan { unmet, rooms, report, .. } = &mut *self.plan;
-        if let Some(left) = unmet.get_mut(&rooms[number].source).filter(|_| has_sender) {
+        if let Some((left, messages)) = unmet.get_mut(&rooms[number].source).zip(messages) {
             if *left == 0 {
                 let what = "messages between those of an earlier import, which only an import into a new cluster brings";
                 return report.skipped.add(what, &format!("in #{}", rooms[number].name));
             }
-            *left -= 1;
+            *left = left.saturating_sub(messages.max(1));
         }
         report.known.messages += 1;
     }
@@ -259,7 +293,7 @@ impl Sender<'_> {
         }
         report.added.files += 1;
         let upload = Upload { name, size, ..Upload::default() };
-        let Some(link) = &mut self.link else { return Ok(Uploaded::LeftOut) };
+        let Some(link) = &mut self.link else { return Ok(Uploaded::As(0)) };
         link.upload(by, upload, &copy).map(Uploaded::As)
     }
 }

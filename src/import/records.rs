@@ -73,6 +73,14 @@ pub(crate) trait Sink {
         self.left_out(what, example);
     }
 
+    /// Counts `messages` and `files` that the export has. Each is then passed on or reported, so that the report adds up.
+    fn found(&mut self, _messages: usize, _files: usize) {}
+
+    /// Reports the files of a message that is left out or skipped.
+    fn left_out_files(&mut self, count: usize) {
+        (0..count).for_each(|_| self.left_out(FILES_OF_OTHERS, ""));
+    }
+
     /// `done` of `total` are read, in any unit.
     fn progress(&mut self, done: u64, total: u64);
 
@@ -97,8 +105,26 @@ pub(crate) struct Person {
     pub(crate) kind: PersonKind,
     /// Only an archive of Roundtable has it, with whether a guest is restricted.
     pub(crate) role: Option<(Role, bool)>,
+    pub(crate) is_bot: bool,
+    /// Whether it was deactivated, or belongs to another organisation. An admin may enable it later, so its `kind` still counts.
+    pub(crate) is_disabled: bool,
     pub(crate) needs_factor: bool,
 }
+
+impl Person {
+    /// Somebody whom the export names, but does not describe.
+    pub(super) fn unlisted(id: &str) -> Self {
+        let kind = PersonKind::Unknown;
+        Self { id: id.into(), name: id.into(), kind, is_disabled: true, ..Self::default() }
+    }
+
+    /// Whether it is an active person who reads all public rooms.
+    pub(super) fn is_colleague(&self) -> bool {
+        self.kind == PersonKind::Member && !self.is_bot && !self.is_disabled
+    }
+}
+
+pub(super) const FILES_OF_OTHERS: &str = "files of messages that are not imported";
 
 /// What [`Sink::lost_right`] says of the admins of another chat. An admin here reads all private rooms, so the operator decides.
 pub(super) const ADMINS: &str =
@@ -106,17 +132,16 @@ pub(super) const ADMINS: &str =
 pub(super) const FACTORS: &str =
     "second factors, which `roundtable factor require NAME` demands again";
 
-/// Whether a person is to be invited.
+/// Which rooms a person may read while the account is enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum PersonKind {
-    /// Also an owner or an admin of another chat.
+    /// All public rooms. Also an owner or an admin of another chat.
     #[default]
     Member,
-    /// Could see only some rooms.
+    /// Only the own rooms.
     Guest,
-    /// Was deactivated, or belongs to another organisation.
-    Former,
-    Bot,
+    /// The export does not say. A new account is then a guest, and the account of an earlier import keeps its role.
+    Unknown,
 }
 
 /// A room or a conversation.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::domain::content::home::TeamChange;
-use crate::domain::content::import::ImportItem;
+use crate::domain::content::import::{Ages, ImportItem};
 use crate::domain::content::timer::Purpose;
 
 /// How many examples of one kind are shown.
@@ -25,6 +25,10 @@ pub(crate) struct Report {
     pub(super) added: Counts,
     /// What an earlier run has added.
     pub(super) known: Counts,
+    /// The messages and files that the export has. Each is added, known, or left out, postponed or skipped.
+    pub(super) found: Counts,
+    /// The new messages that are older than the chat's retention.
+    old: Remarks,
     /// Each name that belongs to somebody else or to another room, with the one in its place.
     pub(super) taken: Vec<String>,
     /// The timers whose time has come.
@@ -64,6 +68,19 @@ impl Report {
             ImportItem::Team(name) => self.of_team.add("name", name),
             _ => {}
         }
+    }
+
+    /// Counts a new message of `room` if its age, in milliseconds, is above one of the chat's `ages`.
+    pub(super) fn note_age(&mut self, ages: &Ages, room: &str, age_ms: u64) {
+        let is_above = |limit_ms: &u64| age_ms > *limit_ms;
+        let what = if ages.of_rooms.get(room).is_some_and(is_above) {
+            "messages that `retain-room` deletes at once, because it goes by their original time"
+        } else if ages.of_chat.as_ref().is_some_and(is_above) {
+            "messages that `retain` deletes when this import has reached that age"
+        } else {
+            return;
+        };
+        self.old.add(what, &format!("in #{room}"));
     }
 
     /// The title of a part that lists what the import lacks.
@@ -155,6 +172,15 @@ impl fmt::Display for Report {
         if self.known != Counts::default() {
             writeln!(f, "Imported before: {}", self.known)?;
         }
+        let Counts { messages, files, .. } = self.found;
+        let lacking = [
+            messages.saturating_sub(self.added.messages + self.known.messages),
+            files.saturating_sub(self.added.files + self.known.files),
+        ];
+        if lacking != [0, 0] {
+            writeln!(f, "Not imported: messages {}, files {}", lacking[0], lacking[1])?;
+        }
+        writeln!(f, "In the export: messages {messages}, files {files}")?;
         let rights = if self.is_dry {
             "Rights that the import would take away, or stop for"
         } else {
@@ -175,6 +201,7 @@ impl fmt::Display for Report {
         )?;
         self.of_team.write(f, "For the whole team, unless it has its own")?;
         self.lost.write(f, "Rights that are not carried over")?;
+        self.old.write(f, "Older than the chat's retention")?;
         self.changed.write(f, "Changed")?;
         self.left_out.write(f, "Left out")?;
         self.postponed.write(f, POSTPONED)?;

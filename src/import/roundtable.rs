@@ -120,19 +120,15 @@ impl Export for Roundtable {
 fn person(
     ArchivedPerson { id, display_name, role, restricted, disabled, bot, needs_factor, email }: ArchivedPerson,
 ) -> Person {
-    let kind = match (disabled, restricted) {
-        (true, _) => PersonKind::Former,
-        _ if bot => PersonKind::Bot,
-        (_, true) => PersonKind::Guest,
-        _ => PersonKind::Member,
-    };
     Person {
         name: id.clone(),
         id,
         display_name,
         email,
-        kind,
+        kind: if restricted { PersonKind::Guest } else { PersonKind::Member },
         role: Some((role, restricted)),
+        is_bot: bot,
+        is_disabled: disabled,
         needs_factor,
     }
 }
@@ -172,6 +168,7 @@ fn attachment(file: &ArchivedFile, listing: Listing) -> Result<Option<Attachment
 }
 
 fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<(), Fault> {
+    sink.found(1, line.files.len());
     let (mut text, mut attachments) = (line.text, Vec::new());
     for file in line.files {
         let Some(found) = attachment(&file, listing)? else {
@@ -185,11 +182,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         return Err(Fault::Line("it has neither a text nor a file".into()));
     }
     if sink.user_name(&line.by).is_none() {
-        sink.person(person(ArchivedPerson {
-            id: line.by.clone(),
-            disabled: true,
-            ..ArchivedPerson::default()
-        }));
+        sink.person(Person::unlisted(&line.by));
     }
     let reactions = line
         .reactions

@@ -4,7 +4,7 @@
 //!   users.json                                          people and bots
 //!   channels.json  groups.json  dms.json  mpims.json    public and private rooms, conversations of two and of more
 //!   ROOM/2024-03-01.json                                the messages of one day; ROOM is a name, or the id of a conversation
-//!   __uploads/ID/NAME  or  ROOM/attachments/ID-NAME     files; most exports only link to them
+//!   …/ID/NAME  or  …/ID-NAME                            files, in any folder; most exports only link to them
 //!   emojis/NAME.png                                     the team's own emoji, which only other tools add
 //!   teams/NAME/…                                        Enterprise Grid: all of these for each workspace
 //! ```
@@ -13,6 +13,7 @@
 
 mod directory;
 mod fetch;
+mod files;
 mod messages;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +23,7 @@ use serde_json::Value;
 
 use self::directory::{Labels, add_person, room};
 pub(crate) use self::fetch::Fetcher;
+use self::files::file_in;
 use super::archive::{Archive, Listing, comparable};
 use super::json::{self, list, text};
 use super::records::{Attachment, Export, ImportError, Opened, RoomKind, Sink};
@@ -45,8 +47,8 @@ struct Slack {
 /// What a message refers to.
 #[derive(Default)]
 struct Context {
-    /// The files in the export by their ids.
-    files: BTreeMap<String, Attachment>,
+    /// The numbers of the entries with files, by the files' ids.
+    files: BTreeMap<String, usize>,
     labels: Labels,
     /// The ids of the pinned messages of each room.
     pins: BTreeMap<String, Vec<String>>,
@@ -62,22 +64,19 @@ pub(crate) fn open(path: &Path, fetcher: Option<Fetcher>) -> Result<Box<dyn Expo
             path.display()
         )));
     }
-    let file = |number: usize| {
-        let (id, name) = file_in(&archive.entries()[number].name)?;
-        Some((id.to_string(), Listing(archive.entries()).attachment(number, name)))
-    };
-    let files = (0..archive.entries().len()).filter_map(file).collect();
+    let names = archive.entries().iter().map(|entry| &*entry.name).zip(0..);
+    let files = names
+        .filter(|(name, _)| is_file(name))
+        .filter_map(|(name, number)| Some((file_in(name)?.0.to_string(), number)))
+        .collect();
     let file_name = path.file_name().unwrap_or_default().to_string_lossy();
     let team = file_name.split_once(" Slack export ").unwrap_or_default().0.into();
     Ok(Box::new(Slack { archive, team, context: Context { files, fetcher, ..Context::default() } }))
 }
 
-/// The id and the name of the file that the entry `name` holds.
-fn file_in(name: &str) -> Option<(&str, &str)> {
-    match in_workspace(name).1.split_once('/')? {
-        ("__uploads", rest) => rest.split_once('/'),
-        (_, rest) => rest.strip_prefix("attachments/")?.split_once('-'),
-    }
+/// Whether the entry `name` holds the file of a message.
+fn is_file(name: &str) -> bool {
+    file_in(name).is_some() && emoji_in(in_workspace(name).1).is_none()
 }
 
 /// The emoji whose picture the entry `name` is.
@@ -124,12 +123,21 @@ impl Export for Slack {
                 PEOPLE.contains(&inner) || inner == GROUPS || ROOMS.iter().any(|it| it.0 == inner);
             match folder_of_day(&name).map(|folder| rooms.get(folder)) {
                 Some(Some(room)) => {
-                    json::elements(&name, self.archive.read(number).1, |message| {
-                        messages::post(&message, room, &mut self.context, &name, sink)
-                            .map_or(Ok(()), |it| sink.post(it))
+                    let (files, input) = self.archive.read(number);
+                    json::elements(&name, input, |message| {
+                        messages::post(&message, (room, &name), &mut self.context, files, sink)
+                            .map_or(Ok(()), |post| sink.post(post))
                     })?;
                 }
-                Some(None) => sink.skipped("days of rooms that the export does not list", &name),
+                Some(None) => {
+                    sink.skipped("days of rooms that the export does not list", &name);
+                    let (files, input) = self.archive.read(number);
+                    // The entry may be no day at all.
+                    let _ = json::elements(&name, input, |message| {
+                        messages::skip(&message, &name, &self.context, files, sink);
+                        Ok(())
+                    });
+                }
                 None if let Some(emoji) = emoji_in(inner) => {
                     sink.emoji(Listing(self.archive.entries()).attachment(number, emoji));
                 }
@@ -138,6 +146,7 @@ impl Export for Slack {
             }
             sink.progress((total + number) as u64 + 1, 2 * total as u64);
         }
+        Listing(self.archive.entries()).report_unused(is_file, sink);
         Ok(())
     }
 
@@ -162,16 +171,17 @@ impl Slack {
             .iter()
             .map(|it| (in_workspace(&it.name).0.into(), BTreeSet::new()))
             .collect();
-        let mut admins = Vec::new();
+        let (mut admins, is_grid) = (Vec::new(), workspaces.len() > 1);
         for (folder, members) in &mut workspaces {
             for name in PEOPLE {
                 read_list(archive, folder, name, |user| {
-                    members.extend(add_person(&user, labels, &mut admins, sink));
+                    members.extend(add_person(&user, is_grid, labels, &mut admins, sink));
                 })?;
             }
             for (name, field) in [(GROUPS, "handle"), (ROOMS[0].0, "name")] {
                 read_list(archive, folder, name, |it| {
                     labels.add(text(&it["id"]), text(&it[field]), "");
+                    (name == GROUPS).then(|| sink.left_out("user groups", text(&it[field])));
                 })?;
             }
         }

@@ -209,7 +209,7 @@ pub(crate) fn id_of(name: &str) -> Option<FileId> {
 }
 
 /// The hash of all bytes of `source`. They are passed to `take`, a chunk at a time.
-fn hash_of(
+pub(crate) fn hash_of(
     mut source: impl Read,
     mut take: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<FileHash> {

@@ -36,7 +36,7 @@ class Command(unittest.TestCase):
         server.start()
         long = "word " * 15_000
         report = cluster.wait().operate("import", "slack", slack(self.folder, [long])).stdout
-        self.assertIn(f"Imported: people 0, rooms 0, conversations 0, messages 2, files 0\nImported before: {counts}", report)
+        self.assertIn(f"Imported: people 0, rooms 0, conversations 0, messages 1, files 0\nImported before: {counts}", report)
         bob = self.enterContext(Client(server, "bob", PASSWORD, rooms=["general"]))
         first = history(bob, "general")[0]
         self.assertEqual([first[it] for it in ("sender_id", "content", "timestamp")], ["bob-2", "**Lunch** at noon, @anna-berg?", THEN * 1000])

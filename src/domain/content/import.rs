@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::controls::Panel;
 use super::quotation::Reference;
-use super::{Reaction, Role, Rule, Upload, is_zero};
+use super::{FileHash, Reaction, Role, Rule, Upload, is_zero};
 use crate::domain::Index;
 use crate::domain::ids::Name;
 
@@ -42,6 +42,41 @@ impl Import {
 pub(crate) struct FoundPost {
     /// `None` if the post is missing or deleted.
     pub(crate) index: Option<Index>,
+    /// All messages that the post has become. Version 0.7 does not tell them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) parts: Option<Vec<StoredPart>>,
+}
+
+/// One message of an imported post.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StoredPart {
+    /// The last number of its [key](PostKey).
+    pub(crate) part: u32,
+    pub(crate) is_deleted: bool,
+    pub(crate) files: Vec<StoredFile>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StoredFile {
+    pub(crate) name: String,
+    pub(crate) size: u64,
+    pub(crate) hash: Option<FileHash>,
+}
+
+/// The ages at which a chat deletes messages, in milliseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Ages {
+    /// That of `retain`, which counts from the import.
+    pub(crate) of_chat: Option<u64>,
+    /// Those of `retain-room`, which count from a message's original time.
+    pub(crate) of_rooms: BTreeMap<String, u64>,
+}
+
+impl Ages {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// One thing to add.
@@ -84,6 +119,11 @@ impl ImportItem {
     pub(crate) fn needs_rules_0_7(&self) -> bool {
         matches!(self, Self::Post(post) if post.quote.is_some() || post.panel.is_some())
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
+    }
+
+    /// Whether it is a [late](ImportedPost::late) post, which needs version 0.8.
+    pub(crate) fn needs_rules_0_8(&self) -> bool {
+        matches!(self, Self::Post(post) if post.late)
     }
 
     /// Whether version 0.4 cannot read it.
@@ -219,6 +259,7 @@ pub(crate) struct PostKey(pub(crate) u64, pub(crate) u32, pub(crate) u32);
 /// A message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct ImportedPost {
     /// The source of its room.
     pub(crate) room: String,
@@ -248,6 +289,9 @@ pub(crate) struct ImportedPost {
     pub(crate) quote: Option<Reference>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) panel: Option<Box<Panel>>,
+    /// Whether it brings a file that an earlier import of its post has lacked. Its key may lie within the [`Runs`], and never joins them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) late: bool,
 }
 
 /// The posts that a room has got: the first and the last key of each run without a gap.
@@ -296,6 +340,11 @@ pub(crate) struct Survey {
     /// The same for quotations, and for [`Import::find`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) quotations: bool,
+    /// The same for [late](ImportedPost::late) posts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) late_files: bool,
+    #[serde(default, skip_serializing_if = "Ages::is_empty")]
+    pub(crate) ages: Ages,
     /// On the last page: the emoji that the team has, or that an earlier import has brought.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) emoji: BTreeSet<String>,

@@ -131,7 +131,16 @@ fn shown(run: &Value, names: &dyn Names) -> String {
         }
         return format!("{ticks}{space}{text}{space}{ticks}");
     }
-    run["url"].as_str().map_or_else(|| escaped(&text), |address| link(&text, &names.plain(address)))
+    address_of(run).map_or_else(|| escaped(&text), |address| link(&text, &names.plain(&address)))
+}
+
+/// Where a run leads. A `message_mention` may name its message only by the channel and the time.
+fn address_of(run: &Value) -> Option<String> {
+    run["url"].as_str().map(String::from).or_else(|| {
+        let channel = run["channel_id"].as_str().filter(|_| kind(run) == "message_mention")?;
+        let time = run["message_ts"].as_str()?.replace('.', "");
+        Some(format!("https://slack.com/archives/{channel}/p{time}"))
+    })
 }
 
 /// A run as it shows in code.
@@ -157,6 +166,7 @@ fn typed(run: &Value, names: &dyn Names) -> String {
         other => {
             let fields = ["text", "fallback", "label", "value", "url"].into_iter();
             let found = fields.map(|field| string(&run[field])).find(|text| !text.is_empty());
+            let found = found.map(String::from).or_else(|| address_of(run));
             found.map_or_else(|| format!("[{other}]"), |text| names.plain(&text))
         }
     }

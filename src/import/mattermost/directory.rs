@@ -7,8 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::import::json::{Fault, first, list, text};
+use crate::import::json::{Fault, Unused, first, list, report_unused, text};
 use crate::import::records::{ADMINS, FACTORS, Person, PersonKind, Room, RoomKind, Sink};
+
+const UNUSED_OF_PERSON: [Unused; 4] = [
+    ("/profile_image", "profile pictures"),
+    ("/custom_status/text", "statuses"),
+    ("/position", "job titles"),
+    ("/notify_props", "settings for notifications"),
+];
+const UNUSED_OF_MEMBER: [Unused; 1] = [("/favorite", "marks of favourite rooms")];
+const UNUSED_OF_CONVERSATION: [Unused; 2] =
+    [("/header", "topics of conversations"), ("/favorited_by", "marks of favourite rooms")];
 
 #[derive(Default)]
 pub(super) struct Directory {
@@ -41,6 +51,12 @@ impl Directory {
                 let (name, is_closed) =
                     (&body["name"], body["type"] == "I" || body["allow_open_invite"] == false);
                 self.titles.insert(text(name).into(), first([&body["display_name"], name]).into());
+                report_unused(
+                    &body,
+                    &[("/description", "descriptions of teams")],
+                    text(name),
+                    sink,
+                );
                 self.closed.extend(is_closed.then(|| text(name).into()));
             }
             "channel" => {
@@ -54,7 +70,8 @@ impl Directory {
             }
             "user" | "bot" => self.add_user(&body, kind == "bot", sink),
             // A conversation is added with its first message, and an emoji in the second pass.
-            "version" | "emoji" | "direct_channel" => {}
+            "direct_channel" => report_unused(&body, &UNUSED_OF_CONVERSATION, "", sink),
+            "version" | "emoji" => {}
             "role" | "scheme" => sink.left_out("roles and permissions", text(&body["name"])),
             _ => sink.left_out("lines of an unknown type", kind),
         }
@@ -83,38 +100,45 @@ impl Directory {
     fn add_user(&mut self, user: &Value, is_bot: bool, sink: &mut dyn Sink) {
         let id = text(&user["username"]).to_lowercase();
         let teams = list(&user["teams"]);
+        let is_disabled = is_set(&user["delete_at"]);
+        let lacks = |closed: &String| teams.iter().all(|team| team["name"] != **closed);
+        let is_outside = !is_bot && self.closed.iter().any(lacks);
         let kind = match text(&user["roles"]) {
-            _ if is_bot => PersonKind::Bot,
-            _ if is_set(&user["delete_at"]) => PersonKind::Former,
             roles if roles.contains("system_guest") => PersonKind::Guest,
-            // Such a person does not make the channels of a closed team private, and must not read them.
-            _ if teams.is_empty() && !self.closed.is_empty() => PersonKind::Guest,
+            // These people do not make the channels of a closed team private, and must not read them.
+            _ if is_outside && teams.is_empty() => PersonKind::Guest,
+            _ if is_outside && is_disabled => PersonKind::Unknown,
             _ => PersonKind::Member,
         };
+        report_unused(user, &UNUSED_OF_PERSON, &id, sink);
         for team in teams {
             for channel in list(&team["channels"]) {
                 let room = format!("{}/{}", text(&team["name"]), text(&channel["name"]));
+                report_unused(channel, &UNUSED_OF_MEMBER, &room, sink);
                 if has_role(channel, "channel_admin") {
                     self.admins.entry(room.clone()).or_default().push(id.clone());
                 }
                 self.members.entry(room).or_default().push(id.clone());
             }
         }
-        if kind == PersonKind::Member && !teams.is_empty() {
-            self.teams_of_people
-                .insert(teams.iter().map(|team| text(&team["name"]).into()).collect());
-        }
         let full = format!("{} {}", text(&user["first_name"]), text(&user["last_name"])).into();
         let display_name = first([&full, &user["display_name"], &user["nickname"]]).trim().into();
         let email = text(&user["email"]).into();
-        sink.person(Person {
+        let person = Person {
             name: id.clone(),
             id: id.clone(),
             display_name,
             email,
             kind,
+            is_bot,
+            is_disabled,
             ..Person::default()
-        });
+        };
+        if person.is_colleague() && !teams.is_empty() {
+            self.teams_of_people
+                .insert(teams.iter().map(|team| text(&team["name"]).into()).collect());
+        }
+        sink.person(person);
         let is_admin = has_role(user, "system_admin");
         let manages = teams.iter().any(|it| has_role(it, "team_admin"))
             || text(&user["roles"])
@@ -127,7 +151,7 @@ impl Directory {
             ("links to an identity provider, which an invitation makes again", signs_on),
             (FACTORS, user["mfa_active"] == true),
         ] {
-            if has_it && kind != PersonKind::Former {
+            if has_it {
                 sink.lost_right(what, &id);
             }
         }
@@ -176,18 +200,13 @@ fn is_set(time: &Value) -> bool {
     time.as_u64().is_some_and(|time| time > 0)
 }
 
-/// Somebody whom no line describes.
-pub(super) fn former(name: &str) -> Person {
-    Person { id: name.into(), name: name.into(), kind: PersonKind::Former, ..Person::default() }
-}
-
 /// Adds the conversation of `members`, and returns its id.
 pub(super) fn conversation<'a>(
     members: impl Iterator<Item = &'a str>,
     sink: &mut dyn Sink,
 ) -> String {
     let members = Vec::from_iter(members.map(str::to_lowercase).collect::<BTreeSet<_>>());
-    members.iter().for_each(|member| sink.person(former(member)));
+    members.iter().for_each(|member| sink.person(Person::unlisted(member)));
     let id = members.join(",");
     sink.room(Room { id: id.clone(), kind: RoomKind::Conversation, members, ..Room::default() });
     id

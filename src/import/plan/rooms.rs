@@ -9,7 +9,7 @@ use crate::domain::content::import::{
 use crate::domain::content::{Rule, matches_mask};
 use crate::domain::ids::{Name, conversation};
 use crate::import::names::readable;
-use crate::import::records::{PersonKind, Room, RoomKind, Sink};
+use crate::import::records::{Room, RoomKind, Sink};
 use crate::server::chat_state::marks::FOLLOWED_MAX;
 
 /// The longest title, in bytes.
@@ -83,9 +83,17 @@ impl Planner<'_> {
     }
 
     fn report_losses(&mut self, room: &Room, name: &str) {
+        for _ in room.members.iter().filter(|id| !self.plan.people.contains_key(*id)) {
+            let what = "memberships of people that the export does not list";
+            self.plan.report.left_out.add(what, &format!("in #{name}"));
+        }
+        for _ in [&room.topic, &room.description].iter().filter(|text| text.len() > TOPIC_BYTES_MAX)
+        {
+            let what = "topics and descriptions that are cut after 1,000 bytes";
+            self.plan.report.changed.add(what, &format!("#{name}"));
+        }
         let (people, lost) = (&mut self.plan.people, &mut self.plan.report.lost);
-        let is_active =
-            |id: &String| people.get(id).is_some_and(|it| it.kind == PersonKind::Member);
+        let is_active = |id: &String| people.get(id).is_some_and(|person| person.is_colleague);
         let is_open_channel =
             matches!(room.kind, RoomKind::Public | RoomKind::Private) && !room.is_archived;
         if is_open_channel && room.rights.is_none() && !room.moderators.iter().any(is_active) {
@@ -200,7 +208,7 @@ impl Planner<'_> {
     /// Whether all people of the export are in `room`, apart from guests, bots and former colleagues.
     fn has_everybody(&self, room: &Room) -> bool {
         let members: BTreeSet<&String> = room.members.iter().collect();
-        let mut colleagues = self.plan.people.iter().filter(|it| it.1.kind == PersonKind::Member);
+        let mut colleagues = self.plan.people.iter().filter(|(_, person)| person.is_colleague);
         !members.is_empty() && colleagues.all(|(id, _)| members.contains(id))
     }
 }

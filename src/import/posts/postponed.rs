@@ -7,8 +7,10 @@
 //! A *placeholder* is a message with the name of the file. It begins a new run of keys, and the key before it stays free. So the servers
 //! remember what is missing. The file takes that key, as a reply.
 
+use super::earlier::DELETED;
 use super::{Sender, Uploaded, name_of};
 use crate::domain::content::import::{ImportedPost, PostKey, Runs};
+use crate::domain::ids::Name;
 use crate::import::records::{Attachment, ImportError, Post};
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
@@ -26,7 +28,7 @@ fn keys_of(file: &Attachment, PostKey(ms, rank, _): PostKey) -> (PostKey, PostKe
 }
 
 /// Whether a room with these `runs` has only a placeholder for `file`, whose post has this `key`.
-pub(crate) fn is_postponed(file: &Attachment, key: PostKey, runs: &Runs) -> bool {
+pub(super) fn is_postponed(file: &Attachment, key: PostKey, runs: &Runs) -> bool {
     let (own, placeholder) = keys_of(file, key);
     runs.starts().any(|it| it == placeholder) && !runs.contain(own)
 }
@@ -89,41 +91,34 @@ impl Sender<'_> {
         let (_, placeholder) = keys_of(file, key);
         for key in [key, placeholder] {
             if link.index_of(self.plan.rooms[number].source.clone(), key)?.is_none() {
-                self.plan
-                    .report
-                    .left_out
-                    .add("files of messages that were deleted here", &name_of(file));
+                self.plan.report.left_out.add(DELETED, &name_of(file));
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Tries again for the files of `post` that an earlier import has postponed.
+    /// Tries again for a `file` of `post` that an earlier import has postponed. Its sender has the account `by`.
     pub(super) fn send_postponed(
         &mut self,
+        (file, by): (&Attachment, &Name),
         post: &Post,
-        key: PostKey,
-        number: usize,
+        (key, number): (PostKey, usize),
     ) -> Result<(), ImportError> {
-        for file in &post.attachments {
-            if is_postponed(file, key, &self.plan.rooms[number].runs)
-                && let Some(by) = self.plan.people.get(&post.sender).and_then(|it| it.name.clone())
-                && self.is_wanted(file, key, number)?
-                && let Uploaded::As(stored) = self.upload(file, &by)?
-            {
-                let (own, placeholder) = keys_of(file, key);
-                let reply = ImportedPost {
-                    room: self.plan.rooms[number].source.clone(),
-                    key: own,
-                    by: by.to_string(),
-                    text: name_of(file),
-                    root: self.root_of(post, key).or(Some(placeholder)),
-                    files: vec![stored],
-                    ..ImportedPost::default()
-                };
-                self.push(vec![reply])?;
-            }
+        if self.is_wanted(file, key, number)?
+            && let Uploaded::As(stored) = self.upload(file, by)?
+        {
+            let (own, placeholder) = keys_of(file, key);
+            let reply = ImportedPost {
+                room: self.plan.rooms[number].source.clone(),
+                key: own,
+                by: by.to_string(),
+                text: name_of(file),
+                root: self.root_of(post, key).or(Some(placeholder)),
+                files: vec![stored],
+                ..ImportedPost::default()
+            };
+            self.push(vec![reply])?;
         }
         Ok(())
     }

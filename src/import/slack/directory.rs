@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::gateway::slack_text::{self, Names};
-use crate::import::json::{first, list, text};
+use crate::import::json::{Unused, first, list, report_unused, text};
 use crate::import::records::{ADMINS, FACTORS, Person, PersonKind, Room, RoomKind, Sink};
 
 /// Slack's own bot, which no export lists.
@@ -13,6 +13,18 @@ pub(super) const SLACKBOT: &str = "USLACKBOT";
 /// The most labels, and the most bytes of each.
 const LABELS_MAX: usize = 200_000;
 const LABEL_BYTES_MAX: usize = 400;
+
+const UNUSED_OF_PERSON: [Unused; 5] = [
+    ("/profile/is_custom_image", "profile pictures"),
+    ("/profile/status_text", "statuses"),
+    ("/profile/title", "job titles"),
+    ("/profile/phone", "phone numbers"),
+    ("/profile/fields", "further fields of profiles"),
+];
+const UNUSED_OF_ROOM: [Unused; 2] = [
+    ("/properties/canvas/file_id", "canvases of channels"),
+    ("/properties/tabs", "tabs of channels, such as bookmarks"),
+];
 
 /// The name and the full name of people, bots, channels and groups, by their ids.
 #[derive(Default)]
@@ -59,12 +71,11 @@ impl Labels {
 
     /// Somebody whom `users.json` does not list, such as a member of another organisation in a shared channel.
     pub(super) fn stranger(&self, id: &str) -> Person {
+        let slackbot = || Person { id: id.into(), is_bot: true, ..Person::default() };
         Person {
-            id: id.into(),
             name: self.name(id).unwrap_or(id).into(),
             display_name: self.0.get(id).map(|(_, full)| full.clone()).unwrap_or_default(),
-            kind: if id == SLACKBOT { PersonKind::Bot } else { PersonKind::Former },
-            ..Person::default()
+            ..if id == SLACKBOT { slackbot() } else { Person::unlisted(id) }
         }
     }
 }
@@ -86,14 +97,13 @@ impl Names for Known<'_> {
     }
 }
 
-fn person(user: &Value) -> Person {
+fn person(user: &Value, is_grid: bool) -> Person {
     let is = |flag: &str| user[flag] == true;
-    let kind = if is("is_bot") || is("is_app_user") || user["id"] == SLACKBOT {
-        PersonKind::Bot
-    } else if is("deleted") || is("is_stranger") {
-        PersonKind::Former
-    } else if is("is_restricted") || is("is_ultra_restricted") {
+    let kind = if is("is_restricted") || is("is_ultra_restricted") || is("is_stranger") {
         PersonKind::Guest
+    } else if is("deleted") && (user["is_restricted"].is_null() || is_grid) {
+        // In a Grid, only the active people decide which channels are public.
+        PersonKind::Unknown
     } else {
         PersonKind::Member
     };
@@ -112,6 +122,8 @@ fn person(user: &Value) -> Person {
         display_name: display_name.into(),
         email: text(&profile["email"]).into(),
         kind,
+        is_bot: is("is_bot") || is("is_app_user") || user["id"] == SLACKBOT,
+        is_disabled: is("deleted") || is("is_stranger"),
         ..Person::default()
     }
 }
@@ -119,14 +131,16 @@ fn person(user: &Value) -> Person {
 /// Passes on a person of `users.json`, and adds it to the `admins` if it is one. Returns its id if it is a full member.
 pub(super) fn add_person(
     user: &Value,
+    is_grid: bool,
     labels: &mut Labels,
     admins: &mut Vec<String>,
     sink: &mut dyn Sink,
 ) -> Option<String> {
-    let person = person(user);
-    let (id, kind) = (person.id.clone(), person.kind);
+    let person = person(user, is_grid);
+    let (id, is_colleague) = (person.id.clone(), person.is_colleague());
     labels.add(text(&user["profile"]["bot_id"]), &person.name, "");
-    let is_news = sink.user_name(&id).is_none() && kind != PersonKind::Former;
+    let is_news = sink.user_name(&id).is_none();
+    is_news.then(|| report_unused(user, &UNUSED_OF_PERSON, &person.name, sink));
     sink.person(person);
     if is_news && (user["is_admin"] == true || user["is_owner"] == true) {
         sink.lost_right(ADMINS, &id);
@@ -135,7 +149,7 @@ pub(super) fn add_person(
     if is_news && user["has_2fa"] == true {
         sink.lost_right(FACTORS, &id);
     }
-    (kind == PersonKind::Member).then_some(id)
+    is_colleague.then_some(id)
 }
 
 pub(super) fn room(
@@ -155,6 +169,7 @@ pub(super) fn room(
         // Without one of its members it would be another conversation.
         members.iter().for_each(|id| sink.person(labels.stranger(id)));
     }
+    report_unused(channel, &UNUSED_OF_ROOM, text(&channel["name"]), sink);
     let words =
         |field: &str| slack_text::from_mrkdwn(text(&channel[field]["value"]), &Known(sink, labels));
     let is_member = |id: &&str| {

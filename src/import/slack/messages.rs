@@ -1,12 +1,14 @@
 //! A message of Slack as a post.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Context;
 use super::directory::{Known, Labels, SLACKBOT};
+use super::files::file_in;
 use crate::gateway::slack_text;
+use crate::import::archive::Listing;
 use crate::import::json::{first, list, text};
-use crate::import::records::{Attachment, Person, PersonKind, Post, Reaction, Sink};
+use crate::import::records::{Attachment, Person, Post, Reaction, Sink};
 
 /// Why `message` is not imported, if its subtype says so.
 fn unwanted(message: &Value) -> Option<&'static str> {
@@ -23,22 +25,82 @@ fn unwanted(message: &Value) -> Option<&'static str> {
     }
 }
 
+/// The files that `message` names, each with its bytes if the export has them. Counts the message and the files.
+fn files_of<'a>(
+    message: &'a Value,
+    context: &Context,
+    entries: Listing,
+    sink: &mut dyn Sink,
+) -> Vec<(&'a Value, Option<Attachment>)> {
+    // Until 2018 a message had one `file`. A comment names the file that it is about.
+    let old =
+        Some(&message["file"]).filter(|file| file.is_object() && message["comment"].is_null());
+    let find = |file: &Value| {
+        let number = *context.files.get(text(&file["id"]))?;
+        let (name, stored) =
+            (first([&file["name"], &file["title"]]), file_in(&entries.0[number].name)?.1);
+        Some(entries.attachment(number, if name.is_empty() { stored } else { name }))
+    };
+    let named = list(&message["files"]).iter().chain(old);
+    let files: Vec<_> = named.map(|file| (file, find(file))).collect();
+    sink.found(1, files.len());
+    files
+}
+
+/// Reports a `message` of the entry `day`, whose room the export does not list.
+pub(super) fn skip(
+    message: &Value,
+    day: &str,
+    context: &Context,
+    entries: Listing,
+    sink: &mut dyn Sink,
+) {
+    let count = files_of(message, context, entries, sink).len();
+    sink.skipped("messages of rooms that are not imported", day);
+    sink.left_out_files(count);
+}
+
+/// Reports the blocks of `message` that show nothing as text, and the files of the messages that it shares.
+fn report_parts(message: &Value, day: &str, sink: &mut dyn Sink) {
+    let attachments = list(&message["attachments"]);
+    let holders = std::iter::once(message).chain(attachments);
+    let blocks = holders.flat_map(|holder| [&holder["blocks"], &holder["actions"]]).flat_map(list);
+    for block in blocks.filter(|block| block["type"] != "rich_text") {
+        let parts = match list(&block["elements"]) {
+            [] => std::slice::from_ref(block),
+            elements => elements,
+        };
+        for part in parts.iter().chain(block.get("accessory")) {
+            if slack_text::markdown(&json!({"blocks": [part]}), &()).is_empty() {
+                sink.left_out("buttons, menus and other parts of messages", text(&part["type"]));
+            }
+        }
+    }
+    for _ in attachments.iter().flat_map(|shared| list(&shared["files"])) {
+        sink.left_out("previews of the files of shared messages", day);
+    }
+}
+
 /// `message` of the entry `day`, unless it is left out.
 pub(super) fn post(
     message: &Value,
-    room: &str,
+    (room, day): (&str, &str),
     context: &mut Context,
-    day: &str,
+    entries: Listing,
     sink: &mut dyn Sink,
 ) -> Option<Post> {
+    let files = files_of(message, context, entries, sink);
     if let Some(what) = unwanted(message) {
         sink.left_out(what, day);
+        sink.left_out_files(files.len());
         return None;
     }
     let Some((id, time_ms)) = stamp(&message["ts"]) else {
         sink.skipped("messages without a time", day);
+        sink.left_out_files(files.len());
         return None;
     };
+    report_parts(message, day, sink);
     let sender = sender(message, &context.labels, sink);
     let (thread, thread_ms) = stamp(&message["thread_ts"]).filter(|(root, _)| *root != id).unzip();
     let mut post = Post {
@@ -59,11 +121,11 @@ pub(super) fn post(
         panel: None,
         id,
     };
-    // Until 2018 a message had one `file`. A comment names the file that it is about.
-    let old =
-        Some(&message["file"]).filter(|file| file.is_object() && message["comment"].is_null());
-    for file in list(&message["files"]).iter().chain(old) {
-        attach(file, context, &mut post, sink);
+    for (file, found) in files {
+        match found {
+            Some(attachment) => post.attachments.push(attachment),
+            None => link_to(file, context, &mut post, sink),
+        }
     }
     if post.text.is_empty() && post.attachments.is_empty() {
         sink.left_out("messages without a text or a file", day);
@@ -97,7 +159,7 @@ fn sender(message: &Value, labels: &Labels, sink: &mut dyn Sink) -> String {
             id: if user.is_empty() { format!("{}:{name}", text(bot)) } else { user.into() },
             name: if name.is_empty() { "bot" } else { name }.into(),
             display_name: name.into(),
-            kind: PersonKind::Bot,
+            is_bot: true,
             ..Person::default()
         }
     } else {
@@ -121,13 +183,9 @@ fn reactions(message: &Value, day: &str, sink: &mut dyn Sink) -> Vec<Reaction> {
     all
 }
 
-/// Adds `file` to `post`: its bytes if the export has them or they can be fetched, or else a line with its name.
-fn attach(file: &Value, context: &mut Context, post: &mut Post, sink: &mut dyn Sink) {
+/// Adds a `file` that the export lacks to `post`: as a download, or else as a line with its name.
+fn link_to(file: &Value, context: &mut Context, post: &mut Post, sink: &mut dyn Sink) {
     let name = first([&file["name"], &file["title"]]);
-    if let Some(found) = context.files.get(text(&file["id"])) {
-        let name = if name.is_empty() { &found.name } else { name };
-        return post.attachments.push(Attachment { name: name.into(), ..found.clone() });
-    }
     if let Some(entry) = context.fetcher.as_mut().and_then(|it| it.address_of(file)) {
         let size = file["size"].as_u64().unwrap_or(0);
         return post.attachments.push(Attachment {

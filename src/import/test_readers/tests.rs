@@ -59,6 +59,16 @@ fn told(records: &Records) -> Vec<String> {
     records.posts.iter().map(line).collect()
 }
 
+fn facts_of(person: &Person) -> String {
+    let word = |holds, word| if holds { word } else { "" };
+    format!(
+        "{:?}{}{}",
+        person.kind,
+        word(person.is_bot, " bot"),
+        word(person.is_disabled, " disabled")
+    )
+}
+
 fn slack_export() -> Files {
     let users = json!([
         {"id": "U1", "name": "anna.k", "profile": {"real_name": "Anna K", "email": "a@example.org"}},
@@ -115,8 +125,10 @@ fn an_export_of_slack_is_read_whole() {
         "days of rooms that the export does not list: other/1970-01-01.json",
     ];
     assert_eq!(records.left_out, left_out);
-    let kinds: Vec<_> = records.people.values().map(|one| format!("{:?}", one.kind)).collect();
-    assert_eq!(kinds, ["Bot", "Member", "Former", "Guest", "Bot", "Former"]);
+    let kinds: Vec<_> = records.people.values().map(facts_of).collect();
+    let expected =
+        ["Member bot", "Member", "Unknown disabled", "Guest", "Member bot", "Unknown disabled"];
+    assert_eq!(kinds, expected);
     let rooms: Vec<_> = records.rooms.values().map(|room| (room.kind, room.is_archived)).collect();
     let [open, two] = [RoomKind::Public, RoomKind::Conversation].map(|kind| (kind, false));
     assert_eq!(rooms, [open, two, (RoomKind::Private, true)]);
@@ -245,8 +257,8 @@ fn an_export_of_mattermost_is_read_whole() {
         "b-town Private [\"bob\"] false",
     ];
     assert_eq!(records.rooms.values().map(room).collect::<Vec<_>>(), rooms);
-    let kinds: Vec<_> = records.people.values().map(|person| person.kind).collect();
-    assert_eq!(kinds, [PersonKind::Member, PersonKind::Guest, PersonKind::Former]);
+    let kinds: Vec<_> = records.people.values().map(facts_of).collect();
+    assert_eq!(kinds, ["Member", "Guest", "Unknown disabled"]);
     assert_eq!(records.left_out.len(), 4, "{:?}", records.left_out);
 }
 
@@ -350,4 +362,43 @@ fn texts_and_cards_of_mattermost_are_commonmark_and_a_webhook_has_its_own_name()
         let records = of_file(mattermost::open, line.to_string().as_bytes()).unwrap();
         assert_eq!(told(&records), [format!("/ 1 ci: {ours}\n{ours}")]);
     }
+}
+
+#[test]
+fn a_mention_of_a_message_keeps_its_link() {
+    let mention = json!({"type": "message_mention", "channel_id": "C1", "message_ts": "2.000100"});
+    let mut labelled = mention.clone();
+    labelled["text"] = "this".into();
+    let runs = json!([mention, {"type": "text", "text": " or "}, labelled]);
+    let blocks = json!([{"type": "rich_text", "elements": [{"elements": runs}]}]);
+    let mut export = slack_export();
+    export[6].1 = json!([{"ts": 8, "user": "U1", "blocks": blocks}]).to_string().into();
+    let address = "https://slack.com/archives/C1/p2000100";
+    let records = of_zip(open_slack, &export).unwrap();
+    assert_eq!(records.posts[0].text, format!("{address} or [this]({address})"));
+}
+
+#[test]
+fn each_kind_of_content_that_is_left_out_is_named() {
+    let button = json!({"type": "actions", "elements": [{"type": "button", "text": "Go"}]});
+    let day = json!([{"ts": 1, "user": "U1", "text": "a", "blocks": [button, {"type": "call"}],
+        "attachments": [{"text": "shared", "files": [{"id": "F7"}]}]}]);
+    let user = json!([{"id": "U1", "name": "ann", "profile": {"title": "cook", "phone": ""}}]);
+    let export = files([
+        ("users.json", user.to_string()),
+        ("usergroups.json", r#"[{"id": "S1", "handle": "db"}]"#.into()),
+        ("channels.json", r#"[{"id": "C1", "name": "a", "properties": {"tabs": [{}]}}]"#.into()),
+        ("a/1.json", day.to_string()),
+        ("attachments/F9-stray.txt", "abc".into()),
+    ]);
+    let expected = [
+        "job titles: ann",
+        "user groups: db",
+        "tabs of channels, such as bookmarks: a",
+        "buttons, menus and other parts of messages: button",
+        "buttons, menus and other parts of messages: call",
+        "previews of the files of shared messages: a/1.json",
+        "files that no message has, or second copies: attachments/F9-stray.txt",
+    ];
+    assert_eq!(of_zip(open_slack, &export).unwrap().left_out, expected);
 }

@@ -15,11 +15,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::files::Files;
 use super::messages::details::Details;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
+use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
@@ -27,10 +28,10 @@ use super::{
 use crate::domain::content::audit::Record;
 use crate::domain::content::import::{
     EMOJI_UPLOADER, Fact, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline,
-    PostKey, Readers, Runs, Survey,
+    PostKey, Readers, Runs, StoredFile, StoredPart, Survey,
 };
 use crate::domain::content::quotation::QUOTE_TAG;
-use crate::domain::content::{Role, Topic};
+use crate::domain::content::{Role, SharedFile, Topic};
 use crate::domain::ids::{Name, partners};
 use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
@@ -60,7 +61,7 @@ pub(crate) struct Imports {
     /// The names of the emoji.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     emoji: BTreeSet<String>,
-    /// The groups, meeting services and timers, by their [keys](extras).
+    /// The groups, meeting services and timers, by their [keys](extras); and the ids of the late posts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     extras: BTreeSet<String>,
     /// The ids at Slack, by `@user` and `#room`.
@@ -160,6 +161,33 @@ impl Imports {
     ) -> Read<Option<Index>> {
         let Some((room_id, index)) = self.find(messages, source, key)? else { return Ok(None) };
         Ok(messages.message(room_id, index)?.filter(|msg| msg.kind() == Kind::Chat).map(|_| index))
+    }
+
+    /// The messages and tombstones of all parts of that post.
+    pub(crate) fn parts_of(
+        &self,
+        (messages, known): (&MessageStorage, &Files),
+        source: &str,
+        key: PostKey,
+    ) -> Read<Vec<StoredPart>> {
+        let Some(room_id) = self.room_name(source) else { return Ok(Vec::new()) };
+        let (first, mut parts) = (id_of(source, PostKey(key.0, key.1, 0)), Vec::new());
+        let start = &first[..first.len() - 1];
+        for index in messages.indexes_at(room_id, key.0)? {
+            let Some(msg) = messages.message(room_id, index)? else { continue };
+            let part = msg.message_id.strip_prefix(start).and_then(|end| end.parse().ok());
+            let Some(part) = part.filter(|_| msg.session.as_deref() == Some(source)) else {
+                continue;
+            };
+            let shared = messages.details(room_id, index)?.files.into_iter();
+            let files = shared.map(|SharedFile { file, upload, .. }| {
+                let hash = known.file(file).and_then(|file| file.hash);
+                StoredFile { name: upload.name, size: upload.size, hash }
+            });
+            let files = files.collect();
+            parts.push(StoredPart { part, is_deleted: msg.kind() != Kind::Chat, files });
+        }
+        Ok(parts)
     }
 
     fn import_person(
@@ -268,7 +296,10 @@ impl Imports {
 
     fn import_post(&mut self, editor: &mut MessageEditor, post: ImportedPost, seq: Index) -> Noted {
         let room = self.rooms.get(&post.room).ok_or(Denial::NotFound)?;
-        if room.runs.contain(post.key) {
+        let (id, is_late) = (id_of(&post.room, post.key), post.late && editor.now.has_rules(V0_8));
+        let is_known =
+            if is_late { self.extras.contains(&id) } else { room.runs.contain(post.key) };
+        if is_known {
             return Ok(false);
         }
         let is_same = |user| editor.people.is_still_owned(user, room.since);
@@ -293,7 +324,7 @@ impl Imports {
             seq: Some(seq),
             ..Message::of(Kind::Chat, &*post.by)
         };
-        let said = said.with_id(id_of(&post.room, post.key)).in_room(&room.name);
+        let said = said.with_id(&id).in_room(&room.name);
         let (files, thread) =
             (editor.files.attach(editor.people, &said, seq)?, editor.join_thread(&said, seq, ms));
         let details = Details {
@@ -311,7 +342,9 @@ impl Imports {
             ..Details::default()
         };
         editor.messages.store_imported(seq, &said, (ms, editor.now.ms), &details);
-        if let Some(room) = self.rooms.get_mut(&post.room) {
+        if is_late {
+            self.extras.insert(id);
+        } else if let Some(room) = self.rooms.get_mut(&post.room) {
             (room.runs, room.posts) = (runs, room.posts.map(|count| count + 1));
         }
         self.note_time(seq, ms);

@@ -125,6 +125,7 @@ fn import_uses(version: RulesVersion, item: &ImportItem) -> bool {
         || version == V0_5
         || version == V0_6 && item.slack_id().is_some()
         || version == V0_7 && item.needs_rules_0_7()
+        || version == V0_8 && item.needs_rules_0_8()
 }
 
 fn account_uses(version: RulesVersion, order: &AccountEntry, is_site: bool) -> bool {

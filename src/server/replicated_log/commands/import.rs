@@ -21,11 +21,12 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, UPGRADE_SINCE};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_8};
+use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE};
 use crate::server::chat_state::{Change, Denial, Overview};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
+use crate::server::replicated_log::upkeep::retention;
 
 /// The most facts of a page.
 const PAGE_FACTS: usize = 2000;
@@ -46,9 +47,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Import { items, survey, access, after, find } = parse(msg)?;
     if let Some((source, key)) = find {
         engine.must_be_current(&conn.to_string(), msg)?;
-        let found = engine.storage.imports.find_kept(&engine.storage.messages, &source, key);
-        let index = found.map_err(|_| engine.blocks.wait(request))?;
-        request.send(&core.ack(msg).with_content(&FoundPost { index }));
+        let (imports, messages) = (&engine.storage.imports, &engine.storage.messages);
+        let found = imports.find_kept(messages, &source, key).and_then(|index| {
+            let parts = imports.parts_of((messages, &engine.storage.files), &source, key)?;
+            Ok(FoundPost { index, parts: Some(parts) })
+        });
+        let found = found.map_err(|_| engine.blocks.wait(request))?;
+        request.send(&core.ack(msg).with_content(&found));
         return Ok(());
     }
     if survey {
@@ -126,6 +131,9 @@ impl LogEngine {
         if items.iter().any(ImportItem::needs_rules_0_7) {
             self.must_take_quotations(msg)?;
         }
+        if items.iter().any(ImportItem::needs_rules_0_8) && !takes_late_files(self) {
+            return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.8"));
+        }
         // An entry that needs a lost block would stop all later ones.
         if self.count_missing_blocks() > 0 {
             return Err(not_ready(&msg.message_id, "this server lacks old messages"));
@@ -172,6 +180,10 @@ fn can_migrate(engine: &LogEngine) -> bool {
     engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
+fn takes_late_files(engine: &LogEngine) -> bool {
+    engine.storage.now.has_rules(V0_8) || engine.log.member_before(RULES_0_8_SINCE).is_none()
+}
+
 /// The page of facts `after` another one, with or without those about `access`.
 fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact>) -> Survey {
     let storage = &engine.storage;
@@ -185,6 +197,8 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
     Survey {
         migrated: can_migrate(engine),
         quotations: engine.takes_quotations(),
+        late_files: takes_late_files(engine),
+        ages: retention::ages(engine, core),
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.settings.file_bytes_max),
         access,

@@ -23,7 +23,7 @@ use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run};
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::queries::names::meaning;
-use crate::server::replicated_log::upkeep::retention::count_dropped;
+use crate::server::replicated_log::upkeep::retention::{count_dropped, spares_imported};
 use crate::server::step::Step;
 
 /// The size of the values for logins together, in bytes. They are in a site's record, which has to fit into a request.
@@ -60,6 +60,8 @@ pub(crate) struct Tried {
     pub(crate) doubts: Vec<String>,
     pub(crate) backups_ms: Vec<u64>,
 }
+
+const SPARES_IMPORTED: &str = "Some older messages stay for now: retain counts their age from their import, or from their copy to this site. To delete them by their original time, set retain-room for their rooms.";
 
 fn refusal(msg: &Message, reason: String) -> RequestError {
     RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
@@ -118,6 +120,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 &from,
                 now_ms,
             );
+            if chosen.contains_key("retain") && spares_imported(&engine.storage, &new, now_ms) {
+                checked.notes.push(SPARES_IMPORTED.into());
+            }
         }
         request.reply(core, &SettingsAnswer::Checked(checked));
         return Ok(());

@@ -24,6 +24,7 @@ use std::time::Duration;
 use super::clocks::Clocks;
 use super::erasure::{erase_entry, period_ms, period_of};
 use super::{Appender, LogEngine};
+use crate::domain::content::import::Ages;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
@@ -124,6 +125,27 @@ fn room_ages(all: &[Rules], brought: &Retentions) -> BTreeMap<String, Duration> 
         Some((room_id, Duration::from_millis(retention.age_ms?)))
     });
     aged.collect()
+}
+
+/// The ages at which the members drop messages now.
+pub(crate) fn ages(engine: &LogEngine, core: &Core) -> Ages {
+    let all = keepers(engine, core, &engine.services.settings.values);
+    let rooms = room_ages(&all, &engine.storage.settings.retentions).into_iter();
+    Ages {
+        of_chat: retention_of(&all, "").age_ms,
+        of_rooms: rooms
+            .filter_map(|(id, age)| Some((id, age.as_millis().try_into().ok()?)))
+            .collect(),
+    }
+}
+
+/// Whether the `--retain` of `all` members keeps imported messages at `now_ms`, although their original time is older than its age.
+pub(crate) fn spares_imported(storage: &ReplicatedStorage, all: &[Rules], now_ms: u64) -> bool {
+    retention_of(all, "").age_ms.is_some_and(|age_ms| {
+        let limit_ms = now_ms.saturating_sub(age_ms);
+        storage.imports.last_before(limit_ms)
+            > storage.messages.history().oldest(End::BeforeMs(limit_ms)).up_to
+    })
 }
 
 /// Counts the messages that the members keep at `now_ms` by their old `rules`, and not by their new ones, in some rooms `from` this name on.
