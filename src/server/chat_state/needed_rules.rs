@@ -85,6 +85,7 @@ impl Overview<'_> {
                 is_0_4
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
                     || is_0_7 && site.needs_rules_0_7(&state.sites)
+                    || version == V0_8 && site.needs_rules_0_8(&state.sites)
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
             C::Login(LoginEntry::Settle { .. }) => is_0_4 || is_0_8,
@@ -129,6 +130,7 @@ fn import_uses(version: RulesVersion, item: &ImportItem) -> bool {
         || version == V0_5
         || version == V0_6 && item.slack_id().is_some()
         || version == V0_7 && item.needs_rules_0_7()
+        || version == V0_8 && item.needs_rules_0_8()
 }
 
 fn account_uses(version: RulesVersion, order: &AccountEntry, is_site: bool) -> bool {
