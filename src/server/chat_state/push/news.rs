@@ -7,18 +7,26 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::{Pushes, Subscribed};
+use crate::domain::content::quotation::is_bare_forward;
 use crate::domain::content::{Notification, Notify, Reason};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
 use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::{MessageStore, Read, Seek, WhichRooms};
 
 /// The most bytes of a text. JSON can make six of each, and a push takes 3,993.
 const TEXT_BYTES_MAX: usize = 400;
 /// The most replies that are skipped to find the last message of a room, because the node is locked meanwhile.
 const SKIPPED_MAX: usize = 100;
+
+fn beginning_of(text: &str) -> String {
+    let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
+    shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
+    shown
+}
 
 impl<'a> Overview<'a> {
     /// The first notification that `subscribed` is owed for the messages at `indexes` since the time `oldest_ms`. `is_in` tells whether
@@ -55,7 +63,13 @@ impl<'a> Overview<'a> {
                 && let Some(msg) = self.0.messages.message(room_id, index)?
                 && msg.timestamp >= Some(oldest_ms)
             {
-                return Ok(Some(self.notification(&msg, index, personal.contains_key(room_id))));
+                let mut told = self.notification(&msg, index, personal.contains_key(room_id));
+                if is_bare_forward(msg.content.text())
+                    && let Some(quoted) = Quotations(self.0).summary_for(user, &msg)?
+                {
+                    told.text = beginning_of(&format!("Forwarded: {quoted}"));
+                }
+                return Ok(Some(told));
             }
         }
         Ok(None)
@@ -125,9 +139,6 @@ impl<'a> Overview<'a> {
     ) -> Notification {
         let said = ChatText::parse(msg.content.text());
         let text = said.action().unwrap_or(said.text.into());
-        let text = exact::plain(&text);
-        let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
-        shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
         let name = self.0.people.account(&msg.sender_id).map(|it| &it.display_name);
         let is_private =
             partners(&msg.room_id).is_some() || self.0.rooms.group_members(&msg.room_id).is_some();
@@ -137,7 +148,7 @@ impl<'a> Overview<'a> {
             index,
             ms: msg.timestamp.unwrap_or_default(),
             by: name.filter(|name| !name.is_empty()).unwrap_or(&msg.sender_id).clone(),
-            text: shown,
+            text: beginning_of(&exact::plain(&text)),
             is_private,
             is_urgent: is_private || is_personal,
         }

@@ -92,6 +92,23 @@ fn only_an_account_subscribes_and_only_as_long_as_its_login_lasts() {
 }
 
 #[test]
+fn a_forward_is_pushed_with_its_original_only_to_those_who_may_read_that() {
+    let mut team = Team::with_key();
+    let [alice, bob, _] = team.users.clone();
+    team.done(&bob, "PUSH", "", subscription("bob"));
+    for (room, told) in
+        [("lobby", "alice: the plan"), ("alice+carol", "a message that you cannot read")]
+    {
+        let index = team.say(&alice, room, "the plan");
+        let answer = team.done(&alice, "QUOTATION", room, json!({"message": index}));
+        let reference = answer["reference"].as_str().unwrap();
+        let forward = format!("\u{1}TAGS +roundtable/quote={reference}\u{1}(forwarded message)");
+        team.say(&alice, "alice+bob", &forward);
+        assert_eq!(team.owed(), [format!("Forwarded: {told}")]);
+    }
+}
+
+#[test]
 fn a_device_is_owed_the_last_unread_message_of_each_room_that_its_account_wants_and_may_read() {
     let mut team = Team::with_key();
     let [alice, bob, _] = team.users.clone();
