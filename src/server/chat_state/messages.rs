@@ -352,6 +352,11 @@ impl MessageStorage {
         self.ask(room_id, |room| room.last_quiet(after))
     }
 
+    /// How many messages after the index `after` seem unread only because `user` has written them [without reading](super::marks::writing).
+    pub(super) fn count_own(&self, room_id: &str, user: &str, after: Index) -> Read<u64> {
+        self.ask(room_id, |room| room.count_own(user, after))
+    }
+
     /// The index of the message or tombstone with the time `ms` and this id.
     pub(super) fn find_at_time(&self, room_id: &str, ms: u64, id: &str) -> Read<Option<Index>> {
         self.ask(room_id, |room| room.find_at_time(ms, id))

@@ -23,8 +23,10 @@ impl Overview<'_> {
     ) -> bool {
         let uses = |version| self.uses_rules(version, entry, change);
         // A MIGRATE takes the place of an UPGRADE, and precedes the later rules.
-        let follows =
-            || version == V0_5 && (self.0.now.has_rules(V0_4) || uses(V0_4) || uses(V0_7));
+        let follows = || {
+            version == V0_5
+                && (self.0.now.has_rules(V0_4) || [V0_4, V0_7, V0_8].into_iter().any(uses))
+        };
         !self.0.now.has_rules(version) && (uses(version) || follows())
     }
 
@@ -82,6 +84,8 @@ impl Overview<'_> {
                 is_0_4
                     || is_0_6 && site.needs_rules_0_6(&state.sites)
                     || is_0_7 && site.needs_rules_0_7(&state.sites)
+                    || version == V0_8
+                        && site.said().is_some_and(|chat| self.would_mark_unseen(chat))
             }
             C::Mail(mail) => is_0_4 || is_0_6 || is_0_7 && mail.uses_rules_0_7(&state.people),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
@@ -108,6 +112,7 @@ impl Overview<'_> {
         version == V0_4
             && (!people.accounts().is_empty() && has_new_mentions() || goes_to_room(chat))
             || version == V0_5 && people.mentions_by_display_name(chat)
+            || version == V0_8 && self.would_mark_unseen(chat)
             || version == V0_7
                 && (Reference::sent_in(content).is_some()
                     || ChatText::parse(content).panel().is_some())

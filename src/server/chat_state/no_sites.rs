@@ -95,6 +95,10 @@ impl SiteEntry {
         false
     }
 
+    pub(super) fn said(&self) -> Option<&crate::domain::Message> {
+        None
+    }
+
     pub(super) fn needs_rules_0_7(&self, _: &Sites) -> bool {
         false
     }

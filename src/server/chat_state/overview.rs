@@ -76,8 +76,13 @@ impl<'a> Overview<'a> {
             let marker = self.0.read_until(user, room_id).map_or(0, |ms| ms.saturating_add(1));
             let read = since.max(self.0.messages.history().last_before(room_id, marker)?);
             let read = unread_from.map_or(read, |index| index.saturating_sub(1));
-            // A marked message counts even if it was imported.
-            room.unread = self.0.messages.following(room_id, read)?.unread.max(room.marked.into());
+            let later = self.0.messages.following(room_id, read)?.unread;
+            room.unread = match later {
+                // A marked message counts even if it was imported, or is the user's own.
+                _ if room.marked => later.max(1),
+                0 => 0,
+                _ => later.saturating_sub(self.0.messages.count_own(room_id, user, read)?),
+            };
             room.read_index =
                 (room.unread > 0).then(|| self.0.messages.last_quiet(room_id, read)).transpose()?;
         }

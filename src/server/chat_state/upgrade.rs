@@ -22,6 +22,7 @@
 //!
 //! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
 //! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first unconfirmed jump that lets a token, an invitation or an upload expire.
+//! It also precedes the first message that has to [leave earlier ones unread](super::marks::writing).
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::rooms::old_lists;

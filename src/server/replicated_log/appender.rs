@@ -12,7 +12,7 @@ use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::jumps::JUMP_ID;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
 use crate::server::chat_state::upgrade::{
     MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE,
 };
@@ -135,7 +135,9 @@ impl Appender<'_> {
         };
         let needs_0_6 = needs(V0_6);
         let needs_0_7 = needs(V0_7) || needs_0_6 && state.prefers_rules_0_7();
-        let latest = if needs_0_7 && all_run(RULES_0_7_SINCE) {
+        let latest = if needs(V0_8) && all_run(RULES_0_8_SINCE) {
+            Some((Kind::Rules0_8, "0.8"))
+        } else if needs_0_7 && all_run(RULES_0_7_SINCE) {
             Some((Kind::Rules0_7, "0.7"))
         } else {
             (needs_0_6 && all_run(RULES_0_6_SINCE)).then_some((Kind::Rules0_6, "0.6"))
@@ -152,8 +154,8 @@ impl Appender<'_> {
             self.convert(step);
         }
         for (upgrade, version) in upgrades {
-            // Only this type has a record in the audit trail, which needs the time.
-            let appended = if upgrade.kind() == Kind::Rules0_7 {
+            // Only these types have a record in the audit trail, which needs the time.
+            let appended = if matches!(upgrade.kind(), Kind::Rules0_7 | Kind::Rules0_8) {
                 self.stamp_and_append(upgrade, step)
             } else {
                 self.log.propose(upgrade, step)

@@ -134,16 +134,13 @@ impl MarkEditor<'_> {
         let Some(Thread { root, participants, in_room }) = thread else {
             // The owner of a timer may be away, and has not seen what came before.
             if !is_fired(entry) {
-                self.note_written(&entry.sender_id, room_id, item.index);
+                self.note_chat(entry, true, None);
             }
             return;
         };
-        if in_room {
-            self.note_written(&entry.sender_id, room_id, item.index);
-        }
+        self.note_chat(entry, in_room, Some(root));
         // In a conversation, a reply that the other one is not told of would be overlooked.
         members.extend(partners(room_id).into_iter().flat_map(|(a, b)| [a.into(), b.into()]));
-        self.marks.mark_read(&entry.sender_id, |known| known.thread == Some(root));
         let reply = InboxItem { reason: Reason::Reply, ..item };
         self.marks.rejoin_thread(&entry.sender_id, root);
         let told =

@@ -12,12 +12,12 @@ use super::{Denial, MarkEditor};
 use crate::domain::Index;
 use crate::domain::content::{InboxItem, Notify};
 use crate::domain::ids::partners;
-use crate::server::chat_state::store::MessageStore;
 
 pub(super) mod chosen;
 mod inbox;
 pub(super) mod notes;
 pub(super) mod timers;
+pub(super) mod writing;
 
 /// The most rooms and conversations on the list of an account.
 pub(crate) const FOLLOWED_MAX: usize = 1000;
@@ -42,7 +42,7 @@ pub(crate) struct AccountRooms {
 /// A room on the list of an account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Followed {
-    /// No message up to this index is unread: the account has come then, or has written.
+    /// No message up to this index is unread: the account has come then, or has [written](writing).
     pub(crate) since: Index,
     pub(crate) notify: Notify,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -198,29 +198,5 @@ impl MarkEditor<'_> {
                 .is_none();
         self.marks.index(user, room_id, is_added);
         is_added
-    }
-
-    /// A timer of `user` is about to write in `room_id`. Its owner may be away, so what is unread stays so.
-    pub(crate) fn note_sent_later(&mut self, user: &str, room_id: &str) {
-        let followed = self.marks.followed(user, room_id);
-        let is_read = self.messages.summary(room_id).is_none_or(|room| {
-            followed.is_some_and(|it| it.since >= room.last)
-                || self.marks.read_until(user, room_id) >= room.last_ms
-        });
-        if is_read && followed.is_none_or(|it| it.unread_from.is_none()) {
-            self.note_written(user, room_id, self.now.index);
-        }
-    }
-
-    /// The account `user` has written in `room_id` at `seq`, so it has seen what came before.
-    pub(crate) fn note_written(&mut self, user: &str, room_id: &str, seq: Index) {
-        if partners(room_id).is_some() && self.people.has_account(user) {
-            self.add_to_list(user, room_id, seq);
-        }
-        self.end_unread_mark(user, room_id);
-        let rooms = self.marks.by_user.get_mut(user);
-        if let Some(followed) = rooms.and_then(|it| Arc::make_mut(it).followed.get_mut(room_id)) {
-            followed.since = seq;
-        }
     }
 }

@@ -205,6 +205,13 @@ impl SiteEntry {
         }
     }
 
+    /// The new message that this entry brings from the home of its room.
+    pub(super) fn said(&self) -> Option<&Message> {
+        let Change::Row(_, row) = &self.change else { return None };
+        let Body::Said { msg, is_imported: false, .. } = &row.body else { return None };
+        Some(msg)
+    }
+
     /// Whether this entry brings a quotation or buttons, deletes or edits a text, changes a home, or drops a room.
     pub(super) fn needs_rules_0_7(&self, sites: &Sites) -> bool {
         let in_row = |row: &Row| {

@@ -141,6 +141,19 @@ fn a_late_message_counts_as_unread() {
 }
 
 #[test]
+fn what_arrives_while_a_message_waits_for_its_home_stays_unread() {
+    let mut world = team();
+    world.done("cem", "READ", "lobby", json!({"until": 1_u64 << 50}));
+    world.cut_off(2);
+    world.say("bob", "lobby", "can you sign?");
+    let id = world.person("cem").send_as("1-keep-unread".into(), "CHAT", "lobby", &json!("hi"));
+    world.advance(1000);
+    world.cuts.clear();
+    assert_eq!(world.answer("cem", &id)["type"], "ACK");
+    assert_eq!(listed(&mut world, "cem", "lobby")["unread"], 1);
+}
+
+#[test]
 fn a_conversation_is_stored_at_two_sites() {
     let mut world = team();
     world.say("cem", "bob+cem", "psst");

@@ -48,7 +48,17 @@ impl Person {
     /// Returns the id of the request.
     pub(super) fn send(&mut self, kind: &str, room: &str, content: Value) -> String {
         let id = format!("{}.{}.{}", self.name, self.site, self.pending.len() + self.done.len());
-        self.pending.push((message(kind, &id, room, &content), false));
+        self.send_as(id, kind, room, &content)
+    }
+
+    pub(super) fn send_as(
+        &mut self,
+        id: String,
+        kind: &str,
+        room: &str,
+        content: &Value,
+    ) -> String {
+        self.pending.push((message(kind, &id, room, content), false));
         id
     }
 

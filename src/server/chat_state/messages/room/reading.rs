@@ -5,12 +5,15 @@ use super::super::times::Times;
 use super::super::{Details, Following, Item, Key, Read, Seek};
 use super::Room;
 use crate::domain::{Index, Message};
+use crate::server::chat_state::marks::writing::keeps_unread;
 use crate::server::packed::{Row, Rows};
 
 /// At most this many messages of one user with the same id, from different sessions, are found: the latest.
 const SAME_ID_MAX: usize = 8;
 /// How many blocks are read at once when a message is looked for by its id alone.
 const READ_AHEAD: usize = 8;
+/// How many parts are searched for a user's own messages among the unread ones. Earlier own messages count as unread.
+const OWN_PARTS_MAX: usize = 4;
 
 impl Room {
     /// The positions of the parts with an entry after the index `after`.
@@ -159,6 +162,21 @@ impl Room {
         let news = amount.messages + amount.deletions.saturating_sub(amount.tombstones);
         let (messages, unread) = (amount.messages, amount.messages.saturating_sub(amount.quiet));
         Ok(Following { entries: amount.entries(), changes: amount.changes, messages, unread, news })
+    }
+
+    /// See [`MessageStorage::count_own`](super::super::MessageStorage::count_own).
+    pub(in super::super) fn count_own(&self, user: &str, after: Index) -> Read<u64> {
+        let last_own = self.notes.senders.get(user).map(|(_, last)| *last);
+        let Some(last_own) = last_own.filter(|last| *last > after) else { return Ok(0) };
+        let parts = self.parts_after(after).rev().filter(|at| self.head(*at).first <= last_own);
+        let is_own = |said: Message| said.sender_id == user && keeps_unread(&said);
+        let mut count = 0;
+        self.visit_parts(parts.take(OWN_PARTS_MAX), after, |row| {
+            let is_counted = entry_of(&row).is_message() && !Details::are_quiet(row.details);
+            count += u64::from(is_counted && row.without_text().is_some_and(is_own));
+            true
+        })?;
+        Ok(count)
     }
 
     /// `after`, or the last of the replies and imported messages that follow it before any unread message.

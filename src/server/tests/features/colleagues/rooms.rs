@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::domain::content::{ListedRoom, RoomList};
+use crate::server::chat_state::Overview;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 
 impl Team {
     /// Each room of `user` as `name unread/mentions/unread replies`.
@@ -46,6 +48,37 @@ fn counts_are_right_without_the_history_and_follow_what_was_read() {
         [team.counts(&bob), team.counts(&carol)].concat(),
         ["alice+bob 1/0/0", "lobby 0/0/0"]
     );
+    team.check_states();
+}
+
+#[test]
+fn a_message_that_keeps_unread_marks_nothing_and_is_not_counted() {
+    let mut team = Team::new();
+    let [alice, bob, _] = team.users.clone();
+    let write = |team: &mut Team, number: u32, room: &str, text: &str| {
+        team.send_as(&bob, &format!("{number}-keep-unread"), ("CHAT", room, json!(text)));
+        team.cluster.node("n3").log_engine().unwrap().storage.now.has_rules(V0_8)
+    };
+    assert!(!write(&mut team, 1, "lobby", "lunch?"), "nothing was unread, so 0.7 still fits");
+    let root = team.say(&bob, "lobby", "or tea?");
+    team.reply(&alice, "lobby", root, "tea");
+    team.say(&alice, "alice+bob", "can you sign?");
+    assert!(write(&mut team, 2, "alice+bob", "the price list"));
+    team.say(&alice, "lobby", "@bob now");
+    let reply = format!("\u{1}TAGS +draft/reply={root};+roundtable/in-room\u{1}me too");
+    write(&mut team, 3, "lobby", &reply);
+    write(&mut team, 4, "lobby", "from the train");
+    team.fill(&alice);
+    assert_eq!(team.counts(&bob), ["alice+bob 1/0/0", "lobby 13/1/1"]);
+    let storage = &team.cluster.node("n3").log_engine().unwrap().storage;
+    let mailed = || Overview(storage).unread_for_mail("bob", u64::MAX);
+    let mailed = storage.messages.cache().patiently(mailed).unwrap();
+    let texts: Vec<&str> = mailed.iter().map(|said| said.content.text()).collect();
+    assert_eq!(texts, ["can you sign?", "@bob now"]);
+
+    team.say(&bob, "alice+bob", "from a released client");
+    team.say(&bob, "lobby", &reply);
+    assert_eq!(team.counts(&bob), ["alice+bob 0/0/0", "lobby 0/1/0"]);
     team.check_states();
 }
 

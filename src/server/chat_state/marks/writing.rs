@@ -1,0 +1,83 @@
+//! What a message means for its writer's unread messages.
+//!
+//! A client that sends no READ has seen a room when it writes there. A client that reports what it has shown ends the id of each CHAT
+//! with [`KEEPS_UNREAD`]. Unlike a tag, an id is opaque to readers and to earlier servers, and it reaches the writer's site unchanged.
+
+use std::sync::Arc;
+
+use crate::domain::ids::partners;
+use crate::domain::{Index, Message};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::{MarkEditor, Overview};
+
+/// The end of the id of a CHAT that marks nothing as read.
+const KEEPS_UNREAD: &str = "-keep-unread";
+
+/// Whether the writer of `chat` has asked that it marks nothing as read.
+pub(crate) fn keeps_unread(chat: &Message) -> bool {
+    chat.message_id.ends_with(KEEPS_UNREAD)
+}
+
+impl Overview<'_> {
+    /// Whether the rules before 0.8 would let `chat` mark something as read against its writer's wish.
+    pub(crate) fn would_mark_unseen(self, chat: &Message) -> bool {
+        let (state, user, room_id) = (self.0, &*chat.sender_id, &*chat.room_id);
+        if !keeps_unread(chat) || !state.people.has_account(user) || !state.sites.has_inbox_of(user)
+        {
+            return false;
+        }
+        let followed = state.marks.followed(user, room_id);
+        let since = followed.map(|followed| followed.since).or(partners(room_id).map(|_| 0));
+        let has_later = since.zip(state.messages.summary(room_id)).is_some_and(|(since, room)| {
+            since < room.last && state.marks.read_until(user, room_id) < room.last_ms
+        });
+        has_later
+            || followed.is_some_and(|followed| followed.unread_from.is_some())
+            || state.marks.inbox(user).iter().any(|item| !item.is_read && item.room_id == room_id)
+    }
+}
+
+impl MarkEditor<'_> {
+    /// The writer of `chat` has seen the earlier messages if it `is_in_room`, and the earlier replies to `root`, unless it says otherwise.
+    pub(super) fn note_chat(&mut self, chat: &Message, is_in_room: bool, root: Option<Index>) {
+        let (user, room_id) = (&*chat.sender_id, &*chat.room_id);
+        if self.now.has_rules(V0_8) && keeps_unread(chat) {
+            return self.list_conversation(user, room_id, 0);
+        }
+        if is_in_room {
+            self.note_written(user, room_id, self.now.index);
+        }
+        if root.is_some() {
+            self.marks.mark_read(user, |item| item.thread == root);
+        }
+    }
+
+    /// A timer of `user` is about to write in `room_id`. Its owner may be away, so what is unread stays so.
+    pub(crate) fn note_sent_later(&mut self, user: &str, room_id: &str) {
+        let followed = self.marks.followed(user, room_id);
+        let is_read = self.messages.summary(room_id).is_none_or(|room| {
+            followed.is_some_and(|followed| followed.since >= room.last)
+                || self.marks.read_until(user, room_id) >= room.last_ms
+        });
+        if is_read && followed.is_none_or(|followed| followed.unread_from.is_none()) {
+            self.note_written(user, room_id, self.now.index);
+        }
+    }
+
+    /// The account `user` has written in `room_id` at `seq`, and has seen what came before.
+    fn note_written(&mut self, user: &str, room_id: &str, seq: Index) {
+        self.list_conversation(user, room_id, seq);
+        self.end_unread_mark(user, room_id);
+        let rooms = self.marks.by_user.get_mut(user).map(Arc::make_mut);
+        if let Some(followed) = rooms.and_then(|rooms| rooms.followed.get_mut(room_id)) {
+            followed.since = seq;
+        }
+    }
+
+    fn list_conversation(&mut self, user: &str, room_id: &str, since: Index) {
+        if partners(room_id).is_some() && self.people.has_account(user) {
+            self.add_to_list(user, room_id, since);
+        }
+    }
+}
