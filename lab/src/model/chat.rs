@@ -81,7 +81,8 @@ pub(crate) struct Message {
     pub(crate) root: Option<Number>,
     /// The message that it quotes, and the place of that message.
     pub(crate) quotes: Option<(Number, Place)>,
-    pub(crate) has_file: bool,
+    /// The message with which the content of its file was first uploaded.
+    pub(crate) file: Option<Number>,
     pub(crate) is_pinned: bool,
     pub(crate) reactions: BTreeSet<Name>,
 }

@@ -56,7 +56,8 @@ impl Sort {
     /// All that `stage` can play.
     pub(crate) fn all(stage: Stage) -> impl Iterator<Item = Self> {
         let verbs = Verb::VARIANTS.iter().filter(move |it| {
-            **it != Verb::Upload && !ASIDE.contains(it) || stage == Stage::Torture
+            ![Verb::Upload, Verb::ForwardCopy].contains(it) && !ASIDE.contains(it)
+                || stage == Stage::Torture
         });
         let events = EventKind::VARIANTS.iter().filter(move |it| it.happens_on(stage));
         verbs.copied().map(Self::Deed).chain(events.copied().map(Self::Event))
@@ -84,7 +85,7 @@ impl Sort {
                 if ASIDE.contains(&verb)
                     || WOVEN.contains(&verb)
                     || MAIL.contains(&verb)
-                    || verb == Verb::Quote =>
+                    || matches!(verb, Verb::Quote | Verb::ForwardCopy) =>
             {
                 (0, false)
             }
@@ -173,7 +174,27 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
     if focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(Verb::Quote).name()) {
         add_quotations(&mut actions, stage, &mut stream(seed, "quotations", 0));
     }
+    add_copies(&mut actions, stage, &mut stream(seed, "copies", 0));
     Story { stage, seed, actions }
+}
+
+/// Lets half of the uploads copy the file of an earlier message. A seed keeps the rest of its history.
+fn add_copies(actions: &mut [Action], stage: Stage, rng: &mut Rng) {
+    let mut situation = Situation::new(stage);
+    for action in actions {
+        if let Action::Deed(who, Deed::Upload(place, new)) = action
+            && rng.bool()
+        {
+            let chat = &situation.chat;
+            let copies =
+                chat.messages.keys().map(|old| Deed::ForwardCopy(place.clone(), *new, *old));
+            let defined = copies.filter(|copy| chat.allows(who, copy) != Verdict::Undefined);
+            if let Some(copy) = rng.choice(defined.collect::<Vec<_>>()) {
+                *action = Action::Deed(who.clone(), copy);
+            }
+        }
+        follow(&mut situation, action);
+    }
 }
 
 /// Lets half of the posts quote an earlier message, mostly of another place. A seed keeps the rest of its history.
@@ -319,6 +340,7 @@ impl Generator {
             Verb::Mention => Deed::Mention(room, new, whom),
             Verb::Upload => Deed::Upload(place, new),
             Verb::Quote => Deed::Quote(place, new, old?),
+            Verb::ForwardCopy => Deed::ForwardCopy(place, new, old?),
             Verb::Reply => Deed::Reply(old?, new),
             Verb::Edit => Deed::Edit(old?, new),
             Verb::Delete => Deed::Delete(old?),

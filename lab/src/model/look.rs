@@ -26,8 +26,8 @@ pub(super) struct Look {
     pub(super) views: BTreeMap<Name, View>,
     /// The ways that were tried.
     pub(super) ways: BTreeSet<Way>,
-    /// The ids of the files that anybody has seen.
-    files: BTreeSet<u64>,
+    /// The ids of the files that anybody has seen, each with the number of its message.
+    files: BTreeMap<u64, usize>,
 }
 
 fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
@@ -93,8 +93,7 @@ impl Look {
                 continue;
             }
             look.views.entry(name.clone()).or_default().read(way, &answer);
-            let files = answer.details.iter().flat_map(|it| each(&it["content"]["files"]));
-            look.files.extend(files.filter_map(|it| it["file"].as_u64()));
+            look.note_files(&answer);
             let (site, content) = (clients.sessions[name].site(), &answer.frame["content"]);
             let chats = each(&content["messages"])
                 .filter_map(|it| Some(((site, read_chat(it)?.0), it.clone())));
@@ -206,6 +205,18 @@ impl Look {
         Ok(())
     }
 
+    /// A copy has the content of its original, so only the message tells whose file an id names.
+    fn note_files(&mut self, answer: &Answer) {
+        for update in &answer.details {
+            let mut chats = each(&answer.frame["content"]["messages"]);
+            let said = chats.find(|chat| chat["seq"] == update["seq"]).and_then(read_chat);
+            for file in each(&update["content"]["files"]).filter_map(|file| file["file"].as_u64()) {
+                let known = self.files.entry(file).or_default();
+                *known = said.as_ref().map_or(*known, |(number, _)| *number);
+            }
+        }
+    }
+
     /// Adds the ways that take long: quotations, clicks, the export of each account, its way to log in, the HTTP API, and each file and emoji.
     pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
         self.add_quotations(clients)?;
@@ -258,14 +269,11 @@ impl Look {
             for place in chat.places() {
                 view.add_slack_history(machines, name, place)?;
             }
-            for file in &self.files {
+            for (file, number) in &self.files {
                 if let (200, body) =
                     machines.call(&token_of(name), &format!("files/{file}"), None)?
                 {
-                    view.items.insert(
-                        (Way::Files, format!("m{}", number_in(&body).unwrap_or(0))),
-                        body.into(),
-                    );
+                    view.items.insert((Way::Files, format!("m{number}")), body.into());
                 }
             }
         }

@@ -121,7 +121,7 @@ impl Player {
                 .map_or(Some(Value::Null), |number| it.clients.known.get(&(site, number)).cloned())
         };
         if target(self).is_none()
-            || matches!(deed, Deed::Quote(..))
+            || matches!(deed, Deed::Quote(..) | Deed::ForwardCopy(..))
             || self.situation.is_whole()
                 && (!deed.is_talk() || !self.backlog.commutes_with(&attempt))
         {
@@ -146,8 +146,11 @@ impl Player {
         if deed.is_talk() && !matches!(deed, Deed::FireTimer(..)) { Ok(()) } else { self.look() }
     }
 
-    /// For a quotation, this replaces `target` by the answer with its reference. `None` if a site that is cut off has no reference.
+    /// For a quotation, this replaces `target` by the answer with its reference, and for a copy by its file. `None` if a site that is cut off has no reference.
     fn with_reference(&mut self, who: &str, deed: &Deed, target: Value) -> Checked<Option<Value>> {
+        if matches!(deed, Deed::ForwardCopy(..)) {
+            return self.download(who, &target);
+        }
         if !matches!(deed, Deed::Quote(..)) {
             return Ok(Some(target));
         }
@@ -157,10 +160,23 @@ impl Player {
         Ok((answer["reference"].is_string() || self.situation.is_whole()).then_some(answer))
     }
 
+    /// The content of the file of the CHAT `original`, which `who` downloads as the page does. `None` on a stage without files.
+    fn download(&mut self, who: &str, original: &Value) -> Checked<Option<Value>> {
+        let question =
+            frame("THREAD", text(&original["room_id"]), json!({"index": original["seq"]}));
+        let details = self.clients.insist(who, &question)?.details;
+        let own = details.iter().find(|update| update["seq"] == original["seq"]);
+        let file = own.and_then(|update| update["content"]["files"][0]["file"].as_u64());
+        let Some((file, machines)) = file.zip(self.clients.driver.machines()) else {
+            return Ok(None);
+        };
+        Ok(Some(machines.call(&token_of(who), &format!("files/{file}"), None)?.1.into()))
+    }
+
     fn submit(&mut self, attempt: Attempt, target: &Value) -> Checked {
         let (chat, Attempt { who, deed, .. }) = (&self.situation.chat, &attempt);
         if let Some(((path, body), machines)) =
-            api_request(chat, who, deed).zip(self.clients.driver.machines())
+            api_request(chat, who, deed, target).zip(self.clients.driver.machines())
         {
             let (status, body) = machines.call(&token_of(who), &path, Some(&body))?;
             let content: Value = serde_json::from_str(&body).unwrap_or_default();

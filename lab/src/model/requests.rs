@@ -64,6 +64,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::PostByTitle(_, new)
         | Deed::Mention(_, new, _)
         | Deed::MentionGroup(_, new)
+        | Deed::ForwardCopy(_, new, _)
         | Deed::Upload(_, new) => ("CHAT", text(new).into()),
         Deed::Quote(_, new, _) => ("CHAT", quotation_of(target, &text(new)).into()),
         Deed::Reply(_, new) => {
@@ -133,16 +134,20 @@ pub(super) fn api_path(who: &str, place: &str) -> String {
     }
 }
 
-/// The path and the body of a deed that uses the HTTP API where there is one.
-pub(super) fn api_request(chat: &Chat, who: &str, deed: &Deed) -> Option<(String, String)> {
+/// The path and the body of a deed that uses the HTTP API where there is one. The `target` of a copy is the downloaded file.
+pub(super) fn api_request(
+    chat: &Chat,
+    who: &str,
+    deed: &Deed,
+    target: &Value,
+) -> Option<(String, String)> {
     let (room, number) = (api_path(who, address(chat, deed)), deed.new_message()?);
     let text = chat.message_of(who, deed).text(number);
+    let upload = format!("{room}/files?name=a.txt&text={}", text.replace(' ', "+"));
     match deed {
         Deed::Post(..) | Deed::PostByTitle(..) => Some((format!("{room}/messages"), text)),
-        Deed::Upload(..) => Some((
-            format!("{room}/files?name=a.txt&text={}", text.replace(' ', "+")),
-            file_of(number),
-        )),
+        Deed::Upload(..) => Some((upload, file_of(number))),
+        Deed::ForwardCopy(..) => Some((upload, target.as_str()?.into())),
         _ => None,
     }
 }

@@ -18,6 +18,8 @@ pub(crate) enum Deed {
     Upload(Place, Number),
     /// The place, the new message, and the quoted one.
     Quote(Place, Number, Number),
+    /// The same for a forwarded copy of a message with a file.
+    ForwardCopy(Place, Number, Number),
     /// The root, and the new message.
     Reply(Number, Number),
     /// The message, and its new version.
@@ -68,7 +70,7 @@ impl Deed {
             Reply(it, _) | Edit(it, _) | Delete(it) | React(it, _) | Pin(it, _) | Save(it, _) => {
                 Some(*it)
             }
-            Self::Quote(.., quoted) => Some(*quoted),
+            Self::Quote(.., quoted) | Self::ForwardCopy(.., quoted) => Some(*quoted),
             _ => None,
         }
     }
@@ -83,6 +85,7 @@ impl Deed {
             | Upload(_, it)
             | Reply(_, it)
             | Self::Quote(_, it, _)
+            | Self::ForwardCopy(_, it, _)
             | Self::FireTimer(_, it)
             | Self::MentionGroup(_, it) => Some(*it),
             _ => None,
@@ -115,6 +118,7 @@ impl Deed {
             | Self::Mention(it, ..)
             | Self::Upload(it, _)
             | Self::Quote(it, ..)
+            | Self::ForwardCopy(it, ..)
             | Self::MarkRead(it)
             | Self::SetTimer(it, _)
             | Self::MentionGroup(it, _)
@@ -158,6 +162,7 @@ impl fmt::Display for Deed {
             Self::Mention(room, new, whom) => write!(f, "posts m{new} with @{whom} in {room}"),
             Self::Upload(place, new) => write!(f, "posts m{new} with a file in {place}"),
             Self::Quote(place, new, old) => write!(f, "quotes m{old} with m{new} in {place}"),
+            Self::ForwardCopy(place, new, old) => write!(f, "copies m{old} as m{new} to {place}"),
             Self::Reply(root, new) => write!(f, "replies to m{root} with m{new}"),
             Self::Edit(it, version) => write!(f, "edits m{it} to v{version}"),
             Self::Delete(it) => write!(f, "deletes m{it}"),

@@ -62,6 +62,9 @@ impl Chat {
             Deed::Quote(.., old) => {
                 self.messages.get(old).is_some_and(|quoted| self.is_told(who, &quoted.place))
             }
+            Deed::ForwardCopy(.., old) => self.messages.get(old).is_some_and(|original| {
+                original.file.is_some() && self.is_told(who, &original.place)
+            }),
             Deed::SetGroup(members) => members.iter().all(|it| exists(it)),
             Deed::Uninvite(room, _) => self.is_private(room),
             Deed::Promote(room, whom, _) => self.member(whom, room).is_some(),
@@ -199,7 +202,11 @@ impl Chat {
                 Deed::Quote(.., old) => Some((*old, self.messages[old].place.clone())),
                 _ => None,
             },
-            has_file: matches!(deed, Deed::Upload(..)),
+            file: match deed {
+                Deed::Upload(_, new) => Some(*new),
+                Deed::ForwardCopy(.., old) => self.messages[old].file,
+                _ => None,
+            },
             ..Message::default()
         }
     }

@@ -170,7 +170,7 @@ impl Chat {
             }
         }
         ways.push((Way::History, Promise::Must, whole));
-        ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));
+        ways.extend(message.file.map(|first| (Way::Files, Promise::Must, file_of(first).into())));
         ways.push((Way::Slack, must_if(message.root.is_none()), Value::Null));
         ways.extend(message.quotes.iter().map(|(old, source)| self.quoted(who, *old, source)));
         // A reply may be told to those who follow its thread.

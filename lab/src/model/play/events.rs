@@ -202,7 +202,7 @@ impl Player {
     fn try_restore(&mut self) -> Checked {
         let Some(machines) = self.clients.driver.machines() else { return Ok(()) };
         let (backup, report) = (&self.situation.backups[&0], machines.try_restore()?);
-        let files = backup.messages.values().filter(|it| it.has_file).count();
+        let files = backup.messages.values().filter_map(|message| message.file).count();
         let counts = [
             ("accounts: ", backup.people.len()),
             ("messages: ", backup.messages.len()),

@@ -28,7 +28,7 @@ enum Cover {
 
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
-    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::MentionGroup])),
+    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::MentionGroup])),
     (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
     (&[K::Edit], Deeds(&[V::Edit])),
     (&[K::Delete], Deeds(&[V::Delete])),
