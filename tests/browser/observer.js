@@ -35,19 +35,27 @@
   on("click", () => {
     isDeliberate &&= lastKey !== " ";
   });
+  const tab = former.tab ?? Math.random();
   // Another tab can read this, while the page stays hidden. A later answer, such as the inbox, may repeat an earlier burst.
   function noteHeard({ data }) {
-    for (const [text] of String(data).matchAll(/last of \w+/g)) localStorage.setItem(text, "heard");
+    for (const [text] of String(data).matchAll(/last of \w+/g)) localStorage.setItem(`${tab} ${text}`, "heard");
   }
   const { send } = WebSocket.prototype;
-  const sockets = new WeakSet();
+  const sockets = new Set();
   WebSocket.prototype.send = function (data) {
     const [, type] = /"type":"(CHAT|REACT|EDIT|DELETE|PIN|TOPIC|INVITE)"/.exec(data) ?? [];
     if (type && !isDeliberate) faults.push(`posted: typing has sent ${type}`);
-    checkMarker(data);
     if (!sockets.has(this)) this.addEventListener("message", noteHeard);
     sockets.add(this);
     send.call(this, data);
+  };
+
+  // While the user is offline, the page reaches no server.
+  let isOffline = former.isOffline ?? false;
+  window.WebSocket = class extends WebSocket {
+    constructor(url) {
+      super(isOffline ? `${url}-offline` : url);
+    }
   };
 
   // Letters that are typed or pasted appear in a field, if the user can see one.
@@ -83,6 +91,12 @@
   on("click", ({ target }) => {
     if (target.closest(".question .danger, form[name=timer] button")) typed.clear();
     if (target.closest(".editing button")) release(target.closest("form"));
+  });
+
+  // Another tab may go on with a draft. The test checks that it shows that draft first.
+  on("visibilitychange", () => {
+    checkTexts();
+    for (const [field, { isEdit }] of typed) if (field.closest(".composer") && !isEdit) typed.delete(field);
   });
 
   function checkTexts() {
@@ -131,47 +145,35 @@
     closing = undefined;
   }
 
-  // Reading alone marks only what was on the screen. The user may also skip messages on purpose.
-  let unseen;
-  const skip = () => {
-    unseen = undefined;
-  };
-  on("click", ({ target }) => target.closest("#to-end, #side, #search, .composer, .question, .menu, .message") && skip());
-  on("keydown", ({ key }) => (key === "Enter" || (key === "Escape" && layers.length === 0)) && skip());
-  on("wheel", skip);
-
-  function checkReading() {
-    if (!unseen) return;
-    const { room, text } = unseen;
-    const message = all("#messages .body").find((node) => node.textContent === text)?.parentNode;
-    const [box, view] = [message, document.getElementById("scroller")].map((node) => node?.getBoundingClientRect());
-    const isRead = !/unread/.test(document.querySelector(`#rooms a[href='#${room}']`)?.ariaLabel ?? "unread");
-    if (!isRead) return;
-    if (!box || box.bottom < view.top || !message.checkVisibility({ visibilityProperty: true })) faults.push(`read: "${text}" was never on the screen`);
-    skip();
+  // Notes the messages that this tab has shown. The test compares those of all tabs with what the servers count as read.
+  const shown = new Set(former.shown);
+  function noteShown() {
+    if (document.hidden) return;
+    const view = document.getElementById("scroller")?.getBoundingClientRect();
+    const isInView = (node, { top, bottom } = node.getBoundingClientRect()) => bottom > view.top && top < view.bottom && node.checkVisibility({ visibilityProperty: true });
+    for (const body of all("#messages .body")) if (!shown.has(body.textContent) && isInView(body)) shown.add(body.textContent);
+    // The buttons of the inbox mark what it lists.
+    for (const body of all("#side-list .body")) shown.add(body.textContent);
   }
+  new MutationObserver(noteShown).observe(document, { subtree: true, childList: true, attributeFilter: ["hidden", "class"] });
+  for (const type of ["scroll", "visibilitychange"]) on(type, noteShown);
 
-  // The last of many messages is marked as read only after the page has drawn it, or has asked.
-  let undrawn;
-  const noteDrawn = () => {
-    if (undrawn && all("#messages, #side-list").some((list) => list.textContent.includes(undrawn.text))) undrawn = undefined;
-  };
-  new MutationObserver(noteDrawn).observe(document, { subtree: true, childList: true });
+  // The user may also skip the messages of a room on purpose, or with "*" those of all rooms. Writing skips none.
+  const skipped = [];
   on("click", ({ target }) => {
-    if (target.closest(".question .danger")) undrawn = undefined;
+    if (target.closest("#to-end") && !target.textContent.includes("↑")) skipped.push(openRoom());
+    if (target.closest(".question")?.textContent.includes("Mark them as read") && target.matches(".danger")) skipped.push("*");
+    // It includes muted rooms, which the inbox does not list.
+    if (target.closest("#side-action") && all("#side .part-rest").length === 0) skipped.push("muted");
   });
+  on("keydown", ({ key }) => key === "Escape" && layers.length === 0 && skipped.push(openRoom()));
+  // Tab stops at the last message, and the browser scrolls there.
+  on("focusin", ({ target }) => lastKey === "Tab" && target.closest("#messages") && skipped.push(openRoom()));
 
-  function checkMarker(data) {
-    noteDrawn();
-    if (!undrawn || !data.includes('"type":"READ"')) return;
-    const { room_id: room, content } = JSON.parse(data);
-    if (room === undrawn.room && content.until >= undrawn.at) faults.push(`read: "${undrawn.text}" was never drawn`);
-  }
-
-  // A reload keeps the draft of the open room: its text and its files. An edit is no draft.
+  // A reload keeps the draft of the open room: its text, its files and its quotation. An edit is no draft, and a quotation is stored once it has loaded.
   const openRoom = () => all("#rooms [aria-current]")[0]?.hash.slice(1);
-  const draft = () => (all("#composer .editing[hidden]").length > 0 ? [all("#field")[0].value, all("#composer .uploads bdi").map((name) => name.textContent)] : null);
-  on("pagehide", () => sessionStorage.setItem("observer", JSON.stringify({ isDeliberate, room: openRoom(), draft: draft() })));
+  const draft = () => (all("#composer .editing[hidden]").length > 0 ? [all("#field")[0].value, all("#composer .uploads bdi").map((name) => name.textContent), all("#composer .cited").length] : null);
+  on("pagehide", () => sessionStorage.setItem("observer", JSON.stringify({ tab, isOffline, shown: [...shown], isDeliberate, room: openRoom(), draft: draft() })));
 
   // What would end the session, change the account, or open a window of the browser.
   const AVOIDED = "#leave, [name=leave], #notifications, #greeting-notify, a[target], select, label:has(select), [type*=time], .attach, .download, [name=photo] *, [name=password] button, [name=end-login] *";
@@ -199,9 +201,9 @@
     async look() {
       await frame();
       for (const animation of document.getAnimations()) if (animation instanceof CSSTransition) animation.finish();
-      for (const check of [checkTexts, checkLayers, checkReading]) check();
+      for (const check of [checkTexts, checkLayers, noteShown]) check();
       const hasEarlierRoom = navigation.currentEntry.index > (history.state?.depth ?? 0);
-      return { faults: faults.splice(0), targets: targets(), room: openRoom(), mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
+      return { faults: faults.splice(0), tab, shown: [...shown], skipped: skipped.splice(0), targets: targets(), room: openRoom(), mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
     },
 
     /** Without a layer, Back skips the entries of those that were closed. */
@@ -215,6 +217,9 @@
 
     draft,
 
+    room: openRoom,
+    frame,
+
     /** Whether the browser has the bytes of all files. Until then, the page asks before a reload. */
     async hasStoredFiles() {
       const keys = Object.values(localStorage).join().match(/(?<="key":")\w+/g);
@@ -226,14 +231,23 @@
 
     hasFormerDraft: () => former.room !== openRoom() || !former.draft || JSON.stringify(former.draft) === JSON.stringify(draft()),
 
-    expectUndrawn(room, text, at) {
-      undrawn = { room, text, at };
-      noteDrawn();
+    /** Whether the page has a connection, and no message waits for one. */
+    isBack: () => [...sockets].some(({ readyState }) => readyState === WebSocket.OPEN) && all("[data-state=sending]").length === 0,
+
+    setOffline(wanted) {
+      isOffline = wanted;
+      if (isOffline) for (const socket of sockets) socket.close();
     },
 
-    async expectUnread(room, text) {
+    /** Opens the dialog for the last stored message that the user can reach. It clicks by script, because the buttons move. */
+    async forward() {
+      const message = all("#messages .message:not(.deleted, [data-state=sending], [data-state=failed])").findLast(pointOn);
+      message?.dispatchEvent(new PointerEvent("pointermove", { bubbles: true }));
+      message?.querySelector(".tools .others")?.click();
       await frame();
-      unseen ??= { room, text };
+      const [item] = all(".menu[open] [name=forward]");
+      item?.click();
+      return item !== undefined;
     },
   };
 })();

@@ -1,7 +1,8 @@
 """The page keeps what was written, or asks first."""
 
 from tests.browser.test_catching_up import post
-from tests.browser.test_parts import agree
+from tests.browser.test_links import use
+from tests.browser.test_parts import agree, fill, outcome
 from tests.browser.test_pending_files import KEPT
 from tests.browser.test_pictures import opened
 from tests.browser.test_reading import TwoRooms
@@ -51,6 +52,53 @@ class Drafts(TwoRooms):
         page.wait_for("#name")
         page.until("no file is left", lambda: page.js(KEPT) == 0)
         self.assertNotRegex(page.js("return JSON.stringify(localStorage)"), "half a thought|secret")
+
+    def test_tabs_follow_each_other_and_send_a_draft_once(self):
+        post(self.bob, "lobby", "a question")
+        page = self.log_in()
+        first = page.new_tab(self.servers.url() + "#lobby")
+        second = page.call("/window")
+        page.wait_for("#send-later")
+        use(page, "#messages .message", "quote")
+        page.type("#field", "an answer")
+        page.wait_for("#composer .linked", "a question")
+        page.click("#send-later")
+        page.switch(first)
+        page.wait_for("#composer .linked", "a question")
+        self.assertEqual(self.draft(), "@bob\u2005an answer")
+        self.attach("offer.txt")
+
+        page.new_tab(self.servers.url() + "#lobby")
+        third = page.call("/window")
+        page.wait_for("#composer .uploads", "offer.txt")
+        page.switch(first)
+        self.attach("terms.txt")
+        page.switch(third)
+        page.wait_for("#composer .uploads", "terms.txt")
+        page.type("#field", ENTER)
+        page.wait_for("[data-state=safe]:has(.download) .linked", "a question")
+        self.assertEqual(opened(page, ".download:last-child", "(bytes) => new TextDecoder().decode(bytes)"), "bytes of terms.txt")
+
+        page.switch(first)
+        page.until("the draft is gone", lambda: (self.draft(), page.texts("#composer :is(.linked, .uploads li)")) == ("", []))
+        page.switch(second)
+        fill(page, "timer")
+        outcome(page, "timer", "Another tab")
+
+    def test_the_drafts_of_version_0_7_are_kept(self):
+        page = self.log_in()
+        page.go(self.servers.url() + "health")
+        page.js("""
+            const key = 'roundtable.user.ann';
+            localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), drafts: [['lobby', 'one'], ['plans', 'two']] })""")
+        page.go(self.servers.url() + "#lobby")
+        page.type("#field", ENTER)
+        page.wait_for("[data-state=safe]", "one")
+        page.reload()
+        page.wait_for("#send-later")
+        self.assertEqual(self.draft(), "")
+        page.click("#rooms a[href='#plans']")
+        self.assertEqual(self.draft(), "two")
 
     def test_the_field_fits_its_text_without_field_sizing(self):
         page = self.log_in()

@@ -1,7 +1,8 @@
 """Quote and Forward post a reference to a message. It is a part of the draft, and tells a reader without access nothing."""
 
 from tests.browser.test_links import LinksCase, post, use
-from tests.browser.test_parts import fill, outcome
+from tests.browser.test_parts import agree, fill, outcome
+from tests.browser.test_pictures import opened
 from tests.browser.test_writing import ALL, BACKSPACE, PASTE
 from tests.harness.browser import ENTER, PASSWORD
 from tests.harness.servers import Client
@@ -148,6 +149,7 @@ class Quotations(LinksCase):
         self.enter("lobby")
         page.wait_for("[data-state=safe] .linked .lock")
         self.assertNotIn("forwarded", page.messages()[-1])
+        page.wait_for(f"{LAST}.first .forwarded", "Forwarded")
         self.choose("roo", "ann+root")
         page.click(".sheet [name=copy]")
         fill(page, "forward", comment="For you, @root")
@@ -162,6 +164,34 @@ class Quotations(LinksCase):
         self.expect([HIDDEN], 0)
         page.screenshot("quotation-hidden")
         self.assertNotIn("board", page.js("return document.querySelector('#messages').innerHTML"))
+
+    def test_a_copy_has_its_own_files_and_marks_nothing_as_read(self):
+        page, file = self.page, self.folder() / "contract.txt"
+        root = self.enterContext(Client(self.servers.servers[0], "root", PASSWORD, ()))
+        root.say("can you sign?", "ann+root")
+        self.bob.say("send it to root", "ann+bob")
+        page.log_in("ann", PASSWORD)
+        page.click("#rooms a[href='#ann+bob']")
+        file.write_text("the terms")
+        page.attach(file)
+        page.type("#field", ENTER)
+        page.wait_for("[data-state=safe] .download")
+        self.choose("roo", "ann+root")
+        page.click(".sheet [name=copy]")
+        page.screenshot("forward-files")
+        fill(page, "forward")
+        page.until("the copy arrives", lambda: len(root.ask("HISTORY", room_id="ann+root", content={"last": 2})["content"]["messages"]) == 2)
+        ann = self.enterContext(Client(self.servers.servers[0], "ann", PASSWORD, ()))
+        self.assertEqual(ann.ask("ROOMS", room_id="ann+root")["content"]["rooms"][0]["unread"], 1)
+        use(page, LAST, "delete")
+        agree(page)
+        page.until("the original is gone", lambda: not page.shows(".download"))
+
+        other = self.browser(self.servers.url() + "#ann+root")
+        other.log_in("root", PASSWORD)
+        other.wait_for(f"{LAST}:has(.download)", "ann wrote:")
+        other.screenshot("forwarded-files")
+        self.assertEqual(opened(other, ".download", "(bytes) => new TextDecoder().decode(bytes)"), "the terms")
 
     def test_lists_links_and_older_servers(self):
         page, bob = self.page, self.bob

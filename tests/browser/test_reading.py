@@ -3,7 +3,7 @@
 from tests.browser.test_catching_up import expect_list, post
 from tests.browser.test_parts import agree
 from tests.browser.test_search import say_all
-from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.browser import ENTER, ESCAPE, PASSWORD, Case
 from tests.harness.servers import Client
 
 REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
@@ -15,6 +15,12 @@ HOLD = """
 SHOWS_NEW_LINE = """
     const [line, frame] = [' .new', ''].map((part) => document.querySelector(arguments[0] + part).getBoundingClientRect());
     return line.bottom > frame.top && line.top < frame.bottom"""
+COUNT_BELOW = """
+    const { bottom } = document.querySelector(arguments[0]).getBoundingClientRect();
+    return [...document.querySelectorAll(`${arguments[0]} .message`)].filter((one) => one.getBoundingClientRect().bottom > bottom + 1).length"""
+SCROLL_TO = """
+    const body = [...document.querySelectorAll(`${arguments[0]} .body`)].find((one) => one.textContent === arguments[1]);
+    body.parentNode.scrollIntoView({ block: 'end' })"""
 # In one step, so that the list cannot be loaded again in between.
 MARK_ON_ARRIVAL = """
     new MutationObserver((_, observer) => {
@@ -75,6 +81,47 @@ class Reading(TwoRooms):
         page.click("#side .part-head .quiet")
         expect_list(page, *texts[41:])
 
+    def read_through(self, text, scroller="#scroller"):
+        self.page.wait_for(f"{scroller} .body", text)
+        self.page.js(SCROLL_TO, scroller, text)
+
+    def test_writing_leaves_unread_what_was_not_shown(self):
+        for number in range(1, 61):
+            post(self.bob, "plans", f"parcel {number}")
+        page = self.log_in()
+        page.click("#rooms a[href='#plans']")
+        self.read_through("parcel 25")
+        self.expect_counts(35, 0)
+        page.say("so far so good")
+        page.wait_for("#to-end", "35 new messages ↑")
+        page.screenshot("unread-above")
+        self.expect_counts(35, 0)
+        page.click("#to-end")
+        page.until("the line is above the first unread message", lambda: page.texts("#messages .new + .message .body") == ["parcel 26"])
+        self.assertTrue(page.js(SHOWS_NEW_LINE, "#scroller"))
+        page.press(ESCAPE)
+        self.expect_counts(0, 0)
+
+    def test_a_reply_from_the_inbox_marks_only_the_replies_that_were_shown(self):
+        root = post(self.ann, "plans", "a question")
+        post(self.bob, "plans", "unseen")
+        for number in range(1, 41):
+            post(self.bob, "plans", f"answer {number}", root)
+        page = self.log_in()
+        page.click("#show-inbox")
+        page.click("#side .entry:has(.answered) [name=reply]")
+        self.read_through("answer 20", "#thread-scroller")
+
+        def threads():
+            return self.ann.ask("ROOMS", room_id="plans")["content"]["rooms"][0].get("threads")
+
+        page.until("half of the replies are read", lambda: threads() == [{"index": root, "unread": 20}])
+        page.click("#also")
+        page.type("#thread-composer textarea", "thanks" + ENTER)
+        page.wait_for("#thread [data-state=safe]", "thanks")
+        self.expect_counts(1, 0)
+        self.assertEqual(threads(), [{"index": root, "unread": 20}])
+
     def test_the_own_change_of_the_topic_is_not_unread(self):
         page = self.log_in()
         page.click("#rooms a[href='#plans']")
@@ -101,6 +148,9 @@ class Reading(TwoRooms):
         page.wait_for("[data-state=safe]", "from the train")
         page.wait_for(".message", "Report")
         page.until("the end is shown", lambda: page.js("return document.querySelector('#scroller').scrollTop") == 0)
+        page.wait_for("#to-end", "8 new messages ↑")
+        ann = self.enterContext(Client(server, "ann", PASSWORD, ()))
+        self.assertEqual(ann.ask("ROOMS", room_id="lobby")["content"]["rooms"][0]["unread"], 8)
 
     def test_messages_of_one_millisecond_are_listed_and_marked_together(self):
         say_all(self.bob, [f"alarm {number}" for number in range(59)], "plans")
@@ -128,13 +178,15 @@ class Reading(TwoRooms):
             for _ in range(4):
                 post(self.bob, room, f"\x01TAGS {tags}+roundtable/quote={reference}\x01see")
         page = self.log_in()
-        for opener, scroller, sign in (("#messages .replies", "#thread-scroller", "4 new replies"), ("#rooms a[href='#plans']", "#scroller", "4 unread")):
+        for opener, scroller, sign in (("#messages .replies", "#thread-scroller", "new repl"), ("#rooms a[href='#plans']", "#scroller", "unread")):
             page.js(HOLD, '"QUOTATION"')
             page.click(opener)
             page.until("the cards are missing", lambda scroller=scroller: len(page.texts(f"{scroller} .linked.loading")) == 4)
             page.js("release()")
             page.until("the cards are drawn", lambda scroller=scroller: len(page.texts(f"{scroller} .linked .source")) == 4)
             self.assertTrue(page.js(SHOWS_NEW_LINE, scroller))
-            self.assertIn(sign, page.label("lobby") + page.label("plans"))
+            below = page.js(COUNT_BELOW, scroller)
+            self.assertGreater(below, 0)
+            page.until("those below the screen are unread", lambda sign=f"{below} {sign}": sign in page.label("lobby") + page.label("plans"))
         page.click("#to-end")
         self.expect_counts(0, 0)

@@ -355,7 +355,7 @@ $("send-later").onclick = () => composer.sendLater();
 $("start-call").onclick = () => {
   const { id, title } = chat.present;
   startCall(title, (text) => {
-    go.toEnd();
+    go.toOwnMessage();
     send(id, text);
   });
 };
@@ -370,7 +370,7 @@ addConversation.onclick = go.showPeople;
 $("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration();
 $("invite").onclick = go.showInvitation;
 $("visit").onclick = () => chat.roster.release(chat.present);
-$("to-end").onclick = go.toEnd;
+$("to-end").onclick = () => (go.timeline.hasUnreadAbove ? open(chat.present.id) : go.toEnd());
 $("show-rooms").onclick = () => go.openDrawer("rooms");
 $("rooms").onclick = (event) => {
   const link = event.target.closest("a");

@@ -27,6 +27,28 @@ test("the messages of others after the marker are unread, until they are deleted
   assert.deepEqual([room.markRead(), room.unread, room.readUntil, room.markRead()], [true, 0, 40, false]);
 });
 
+test("reading a part leaves the rest unread, with all messages of the same millisecond, and the line stays", () => {
+  const room = new Room("lobby", "ann");
+  room.list({ unread: 4, read_index: 1 });
+  room.addHistory([said(1), said(2), said(3), { ...said(4), timestamp: 30 }, said(5), said(6, "mine", "ann")]);
+  assert.deepEqual([room.markFirstRead(1), room.markFirstRead(3), room.unread, room.readUntil], [false, true, 3, 20]);
+  room.list({ unread: 3, read_index: 2 });
+  assert.deepEqual([room.newFrom.seq, room.firstUnread.seq], [2, 3]);
+  room.renewLine();
+  assert.equal(room.newFrom.seq, 3);
+  room.list({ unread: 3, read_index: 2, marked: true });
+  assert.equal(room.markFirstRead(4), false);
+});
+
+test("in a new conversation, only an answer of another client shows that the question was read", () => {
+  const unreadAfter = (id) => {
+    const room = new Room("ann+bob", "ann");
+    room.addHistory([said(1), { ...said(2, "mine", "ann"), message_id: id }]);
+    return room.unread;
+  };
+  assert.deepEqual(["a-1", "a-1-keep-unread"].map(unreadAfter), [0, 1]);
+});
+
 test("a reply stays in its thread, unless it was also sent to the room", () => {
   const room = new Room("lobby", "ann");
   room.updates.set(2, { content: { thread: 1 } }).set(3, { content: { thread: 1, in_room: true } });

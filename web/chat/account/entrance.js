@@ -2,7 +2,7 @@
 
 import { whyNoSocket } from "../session/dial.js";
 import { deliver, logIn, logOut } from "../session/errands.js";
-import { draftsOf, forgetDraftFiles } from "../model/drafts.js";
+import { allDrafts, draftsOf, forgetDrafts, keepDraft } from "../model/drafts.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser } from "../model/memory.js";
 import { ask } from "../model/state.js";
 import { forgetSlots, hasSlots, hasUnsent, leftSlots, newSlot, ownSlot } from "../session/slots.js";
@@ -131,7 +131,10 @@ export class Entrance {
 
   // A server has taken the session under `name`, which differs from the first one after /nick.
   confirm(name) {
-    if (name !== this.#user.name) keepForUser(name, { ...ofUser(this.#user.name), token: undefined });
+    if (name !== this.#user.name) {
+      keepForUser(name, { ...ofUser(this.#user.name), token: undefined });
+      for (const [key, draft] of allDrafts(this.#user.name)) keepDraft(name, key, draft);
+    }
     this.#user.name = name;
     keepForAll({ name, stays: true, moved: undefined });
     keepForUser(name, { usedAt: Date.now() });
@@ -196,7 +199,7 @@ export class Entrance {
     if (lost && !((await confirmed(`You have ${lost}. Log out, and discard them?`, "Log out")) && user === this.#user)) return;
     this.#stop();
     keepForAll({ stays: false });
-    forgetDraftFiles(name);
+    forgetDrafts(name);
     forgetUser(name);
     forgetSlots(name);
     resetAddress();

@@ -2,7 +2,7 @@
 // and the drafts are encrypted: src/server/replicated_log/login/move_code.rs.
 
 import { referenceIn } from "../messages/commands.js";
-import { forgetDraftFiles } from "../model/drafts.js";
+import { allDrafts, forgetDrafts, keepDraft } from "../model/drafts.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser, pairs } from "../model/memory.js";
 import { newToken } from "../session/errands.js";
 import { forgetSlots, unsentOf } from "../session/slots.js";
@@ -60,15 +60,16 @@ export async function followAccount(name, token, url) {
   if (!url || !token || hasJustCome || new URL(url).origin === location.origin || !url.startsWith(location.protocol)) return false;
   const { code, key } = await askPatiently({ kind: "depart", name, token });
   if (!key) return false;
-  const drafts = pairs(ofUser(name).drafts);
+  const all = [...allDrafts(name)];
+  const drafts = new Map(all.map(([room, { text }]) => [room, text]));
   for (const { room, text } of unsentOf(name).reverse()) drafts.set(room, `${text.split("\x01").at(-1)}\n${drafts.get(room) ?? ""}`.trim());
-  const quotes = pairs(ofUser(name).quotes);
+  const quotes = new Map(all.filter(([, { quote }]) => quote).map(([room, { quote }]) => [room, quote]));
   for (const { room, text } of unsentOf(name)) if (referenceIn(text) && !quotes.has(room)) quotes.set(room, referenceIn(text));
   const luggage = await encrypt({ drafts: [...drafts], quotes: [...quotes], last: ofUser(name).last }, key);
   // Only one code works. If another tab has already left with the drafts, its login counts for this tab, too.
   const hash = ofUser(name).token === token ? `#arrive=${code}:${luggage}` : "";
   keepForAll({ stays: false, moved: { name, url } });
-  forgetDraftFiles(name);
+  forgetDrafts(name);
   forgetUser(name);
   forgetSlots(name);
   location.replace(url + hash);
@@ -83,8 +84,9 @@ const isTaken = (name) => ofAll().stays && ofAll().name !== name;
 
 /** @param {string} name @param {string | undefined} token @param {Luggage} luggage */
 function unpack(name, token, { drafts, quotes, last }) {
-  keepForUser(name, { quotes: [...pairs(ofUser(name).quotes), ...pairs(quotes)] });
-  keepForUser(name, { hasAccount: true, drafts: [...pairs(ofUser(name).drafts), ...pairs(drafts)], last, ...(token && { token, usedAt: Date.now() }) });
+  for (const [room, text] of pairs(drafts)) if (text) keepDraft(name, room, { text });
+  for (const [room, quote] of pairs(quotes)) keepDraft(name, room, { quote });
+  keepForUser(name, { hasAccount: true, last, ...(token && { token, usedAt: Date.now() }) });
   keepForAll({ name, stays: true });
   hasJustCome = true;
   setTimeout(() => { hasJustCome = false; }, SETTLE_MS);

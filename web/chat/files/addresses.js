@@ -12,12 +12,15 @@ export const urlOf = (path) => `${location.protocol}//${chat.session?.address}${
 /** @param {number} file @returns {Promise<string>} */
 export const addressOf = async (file) => urlOf((await ask("DOWNLOAD", { file })).path);
 
-/** @param {number} file @returns {Promise<string>} the address of a copy in this page */
-export async function copyOf(file) {
+/** Rejects unless the user may read the file. @param {number} file @returns {Promise<Blob>} */
+export async function bytesOf(file) {
   const answer = await fetch(await addressOf(file));
   if (!answer.ok) throw new Error(await answer.text());
-  return URL.createObjectURL(await answer.blob());
+  return answer.blob();
 }
+
+/** @param {number} file @returns {Promise<string>} the address of a copy in this page */
+export const copyOf = async (file) => URL.createObjectURL(await bytesOf(file));
 
 /** @param {HTMLImageElement | HTMLMediaElement} image @param {number} file @param {() => void} [failed] is called after the last attempt */
 export function loadInto(image, file, failed) {

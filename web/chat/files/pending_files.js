@@ -26,7 +26,7 @@ function watch(upload) {
     followUnsent();
     changed();
   };
-  return upload;
+  return upload.resume();
 }
 
 /** The upload for a file of an unsent message. After a reload it begins anew. @param {FileNote} note */

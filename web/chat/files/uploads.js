@@ -1,9 +1,10 @@
 // The files of a message that is being written. Each is uploaded as soon as it is pasted, dropped or chosen.
-// The browser keeps a copy with the draft, from which the upload begins anew after a reload.
+// The browser keeps a copy with the draft, from which the upload begins anew after a reload. A tab that only follows the draft uploads nothing
+// until the user writes there.
 // Once the message is sent, pending_files.js takes them over.
 
 import { element } from "../widgets/dom.js";
-import { filesOf, keepFilesOf } from "../model/drafts.js";
+import { draftOf, keepDraft } from "../model/drafts.js";
 import { forgetFile, keepFile, keptFile } from "../model/file_store.js";
 import { urlOf } from "./addresses.js";
 import { warn } from "../shell/notice.js";
@@ -55,15 +56,23 @@ export class Upload {
   onChange = () => {};
   #stop = new AbortController();
 
+  #isRunning = false;
+  /** @type {Blob | undefined} */
+  #file;
+
   /** @param {FileNote} note @param {Blob} [file] without it, the bytes are those that the browser has kept */
   constructor(note, file) {
     this.note = note;
-    this.file = Promise.resolve(file ?? keptFile(note.key));
+    this.#file = file;
     this.bar = element("progress", { aria: { label: `Upload of ${note.name}` } });
     this.caution = element("small", { hidden: true, role: "status" }, "may contain its location");
     this.node = element("li", {}, element("bdi", {}, note.name), this.caution);
-    this.file.then((found) => found?.type.startsWith("image/") && squareOf(found, THUMBNAIL_PIXELS).then((canvas) => this.node.prepend(canvas), () => {}));
-    this.start();
+  }
+
+  /** Starts the upload, unless it is running or has succeeded. */
+  resume() {
+    if (!this.#isRunning && !this.number) this.start();
+    return this;
   }
 
   /** Uploads the file from its beginning, under a new number: an earlier one may have expired. */
@@ -72,6 +81,7 @@ export class Upload {
     this.#stop = new AbortController();
     const { signal } = this.#stop;
     Object.assign(this, { number: undefined, failure: undefined });
+    this.#isRunning = true;
     this.caution.after(this.bar);
     const outcome = await this.#run(signal).then(
       (number) => ({ number }),
@@ -79,6 +89,7 @@ export class Upload {
     );
     if (signal.aborted) return;
     Object.assign(this, outcome);
+    this.#isRunning = false;
     this.bar.remove();
     this.onChange();
   }
@@ -94,8 +105,10 @@ export class Upload {
 
   /** @param {AbortSignal} signal @returns {Promise<number>} */
   async #run(signal) {
-    const file = await this.file;
+    this.#file ??= await keptFile(this.note.key);
+    const file = this.#file;
     if (!file) return Promise.reject({ reason: "this browser could not keep it, so attach it again" });
+    if (file.type.startsWith("image/")) squareOf(file, THUMBNAIL_PIXELS).then((canvas) => this.node.querySelector("canvas") ?? this.node.prepend(canvas), () => {});
     const { blob, preview: small, width, height, mayHaveLocation } = await prepared(file);
     this.caution.hidden = !mayHaveLocation;
     const preview = small ? await this.#store(small, { name: "preview" }, signal, () => {}) : undefined;
@@ -124,6 +137,13 @@ export class Upload {
   }
 }
 
+/** Keeps a copy of `file` in the browser. @param {Blob} file @param {string} name @returns {import("../model/drafts.js").DraftFile} */
+export function keep(file, name) {
+  const key = randomHex(16);
+  keepFile(key, file);
+  return { key, name: shortName(name) };
+}
+
 export class Uploads {
   /** By room or thread. @type {Map<string, Upload[]>} */
   #byRoom = new Map();
@@ -147,6 +167,7 @@ export class Uploads {
     };
     form.parentNode.ondragover = (event) => void (event.dataTransfer.types.includes("Files") && event.preventDefault());
     form.parentNode.ondrop = (event) => this.#take(event, event.dataTransfer.files);
+    form.addEventListener("input", () => this.#resume());
     // The next page uploads the files again, and needs their quota.
     addEventListener("pagehide", ({ persisted }) => persisted || this.close());
   }
@@ -156,12 +177,32 @@ export class Uploads {
     return this.#byRoom.get(this.#room) ?? [];
   }
 
-  /** Shows the files that are stored with the draft for `room`. Another tab may have changed them. @param {string} user @param {string} room */
+  /** Shows the files that are stored with the draft for `room`. @param {string} user @param {string} room */
   open(user, room) {
     [this.#user, this.#room] = [user, room];
-    const uploads = filesOf(user, room).map((kept) => this.present.find(({ note }) => note.key === kept.key) ?? this.#start(room, kept));
-    for (const upload of this.present) if (!uploads.includes(upload)) upload.cancel();
+    this.#set(room, this.present);
+    this.#match(room, false);
+    this.#resume();
+  }
+
+  /** Takes over what other tabs have attached, removed or sent. @returns {boolean} whether the open room has other files now */
+  follow() {
+    return [...this.#byRoom.keys()].filter((room) => this.#match(room, true)).includes(this.#room);
+  }
+
+  #resume() {
+    for (const upload of this.present) if (!upload.failure) upload.resume();
+  }
+
+  /** Lists the stored files of `room`. @param {string} room @param {boolean} isOfOtherTab @returns {boolean} whether the list has changed */
+  #match(room, isOfOtherTab) {
+    const former = this.#byRoom.get(room) ?? [];
+    const uploads = draftOf(this.#user, room).files.map((kept) => former.find(({ note }) => note.key === kept.key) ?? this.#make(room, kept, { isOfOtherTab }));
+    const gone = former.filter((upload) => !uploads.includes(upload));
+    if (gone.length === 0 && uploads.length === former.length) return false;
+    for (const upload of gone) upload.cancel();
     this.#set(room, uploads);
+    return true;
   }
 
   /** A message has taken the files of `room`. @param {string} room */
@@ -170,7 +211,7 @@ export class Uploads {
       upload.node.querySelector("button").remove();
       upload.onChange = () => {};
     }
-    keepFilesOf(this.#user, room, []);
+    keepDraft(this.#user, room, { files: [] });
     this.#set(room, []);
   }
 
@@ -192,25 +233,25 @@ export class Uploads {
     const room = this.#room;
     if (this.present.length + files.length > FILES_MAX) warn(`A message takes ${FILES_MAX} files. The others were left out.`);
     for (const file of files.slice(0, room ? FILES_MAX - this.present.length : 0)) {
-      const kept = { key: randomHex(16), name: shortName(file.name) };
-      keepFile(kept.key, file);
-      keepFilesOf(this.#user, room, [...filesOf(this.#user, room), kept]);
-      this.#set(room, [...this.present, this.#start(room, kept, file)]);
+      const kept = keep(file, file.name);
+      keepDraft(this.#user, room, { files: [...draftOf(this.#user, room).files, kept] });
+      this.#set(room, [...this.present, this.#make(room, kept, { file }).resume()]);
     }
   }
 
-  /** @param {string} room @param {import("../model/drafts.js").DraftFile} kept @param {File} [file] */
-  #start(room, { key, name }, file) {
+  /** @param {string} room @param {import("../model/drafts.js").DraftFile} kept @param {{file?: File, isOfOtherTab?: boolean}} origin */
+  #make(room, { key, name }, { file, isOfOtherTab }) {
     const upload = new Upload({ key, name, reserved: [] }, file);
     const remove = () => {
       upload.cancel();
       forgetFile(key);
-      keepFilesOf(this.#user, room, filesOf(this.#user, room).filter((other) => other.key !== key));
+      keepDraft(this.#user, room, { files: draftOf(this.#user, room).files.filter((other) => other.key !== key) });
       this.#set(room, this.#byRoom.get(room)?.filter((other) => other !== upload) ?? []);
     };
     upload.node.append(element("button", { type: "button", title: "Remove", aria: { label: `Remove ${name}` }, onclick: remove }, "×"));
     upload.onChange = () => {
-      if (!upload.failure) return;
+      // The other tab may have uploaded the file. Sending tries again here.
+      if (!upload.failure || isOfOtherTab) return;
       warn(`${isolated(name)} was not uploaded: ${upload.failure}.`);
       remove();
     };
@@ -228,4 +269,5 @@ export class Uploads {
 export const uploaded = (name, blob) => new Promise((resolve, reject) => {
   const upload = new Upload({ key: name, name, reserved: [] }, blob);
   upload.onChange = () => (upload.number ? resolve(upload.number) : upload.failure && reject(new Error(upload.failure)));
+  upload.start();
 });

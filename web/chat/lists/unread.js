@@ -49,7 +49,8 @@ async function unreadIn(room, most) {
   while (after !== undefined && (found.length <= most || found[most - 1].timestamp === found.at(-1)?.timestamp)) {
     /** @type {{messages: Chat[], next?: number}} */
     const page = await ask("HISTORY", { after }, room.id);
-    found.push(...page.messages.filter((said) => room.shows(said) && !room.detailsOf(said.seq)?.imported));
+    const others = page.messages.filter((said) => said.sender_id !== room.me || room.listing?.marked);
+    found.push(...others.filter((said) => room.shows(said) && !room.detailsOf(said.seq)?.imported));
     after = page.next;
   }
   return found;

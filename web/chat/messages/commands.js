@@ -20,6 +20,8 @@ export const reply = (root, text, isInRoom) => tagged(`+draft/reply=${root}${isI
 export const FORWARDED = "(forwarded message)";
 // A message that quotes another one, if there is a `reference`.
 export const withQuote = (reference, text) => (reference ? tagged(`+roundtable/quote=${reference}`, text || FORWARDED) : text);
+// Whether a message only passes another one on.
+export const isBareForward = (text) => hasTag(text ?? "", "quote") && wordsOf(text) === FORWARDED;
 // The reference of an unsent message. The servers deliver the tag without it.
 export const referenceIn = (text) => /[ ;]\+roundtable\/quote=([^;\u0001]+)/.exec(tagsOf(text))?.[1];
 // The text of a message with `files` that has no caption. Older clients show only that.

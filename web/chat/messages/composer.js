@@ -1,5 +1,5 @@
 // The field where the user writes or edits a message: Enter sends, Shift+Enter starts a new line, ↑ edits the last message. Names and
-// emoji are suggested. Drafts are stored as they are typed.
+// emoji are suggested. Drafts are stored as they are typed, and the field follows those of other tabs.
 
 import { commandNames, roomTitles } from "./completions.js";
 import { editTimer } from "./timers.js";
@@ -14,9 +14,9 @@ import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
 import { withoutEmptyItem } from "../text/editing.js";
 import { emojiNames, withEmoji } from "../text/emoji.js";
-import { keepForUser, ofUser, pairs } from "../model/memory.js";
+import { draftOf, keepDraft, onOtherTab } from "../model/drafts.js";
 import { people } from "../model/people.js";
-import { chat } from "../model/state.js";
+import { changed, chat } from "../model/state.js";
 import { suggest } from "../widgets/suggestions.js";
 import { counted, folded } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
@@ -63,6 +63,8 @@ export class Composer {
   // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
   #edits = new Map();
   #formatting;
+  // The stored text of the open draft, as this field has last shown it.
+  #shown = "";
   // Whether the last attempt to send has left the text in the field.
   #wasRefused = false;
   #quotation = new DraftQuotation(() => this.#address(""));
@@ -109,6 +111,10 @@ export class Composer {
     });
     // In the next frame, because an observer must not resize what it observes.
     new ResizeObserver(() => requestAnimationFrame(() => this.#fit())).observe(form);
+    onOtherTab(() => {
+      this.#follow();
+      changed();
+    });
     suggest(field, emojiNames, userNames, roomTitles, commandNames);
   }
 
@@ -127,6 +133,14 @@ export class Composer {
     const edit = this.#edits.get(`${me} ${id}`);
     if (edit) this.#show(...edit);
     else this.#showDraft();
+  }
+
+  // Shows what another tab has made of the open draft. Returns whether it has changed anything.
+  #follow() {
+    if (this.room === "") return false;
+    const hasOtherText = !this.#edit && draftOf(this.user, this.room).text !== this.#shown;
+    if (hasOtherText) this.#showDraft();
+    return [hasOtherText, this.#quotation.follow(), this.uploads.follow()].includes(true);
   }
 
   #keepEdit() {
@@ -176,6 +190,7 @@ export class Composer {
 
   // The line to send. Undefined if it is a command beside a quotation, or if that has no reference yet: `again` is called once it has.
   #line(again) {
+    if (this.#follow()) return void warn("Another tab has changed this draft, so nothing was sent.");
     const [{ room, field: { value } }, { isEmpty, request }] = [this, this.#quotation];
     const line = withoutEmptyItem(value);
     if (this.#edit || isEmpty) return line.trimEnd();
@@ -203,20 +218,23 @@ export class Composer {
   // The draft stays until the servers have the timer.
   sendLater() {
     this.#formatting.endTyping();
-    const { room, field: { value } } = this;
+    const { user, room, field: { value } } = this;
     if (this.#line(() => this.sendLater()) === undefined) return;
     if (this.uploads.present.length > 0) warn("A message with files cannot be sent later.");
     else {
+      const draft = JSON.stringify(draftOf(user, room));
+      const isOutdated = () => JSON.stringify(draftOf(user, room)) !== draft;
       // The user may type on in the dialog, so a last space or marker stays.
-      editTimer({ room_id: room, text: value, quote: this.#quotation.reference }, () => {
-        if ((pairs(ofUser(this.user).drafts).get(room) ?? "") === value) this.#clear(room);
+      editTimer({ room_id: room, text: value, quote: this.#quotation.reference, isOutdated }, () => {
+        if (!isOutdated() && draftOf(user, room).text === value) this.#clear(room);
         this.#draw();
       });
     }
   }
 
   #showDraft() {
-    this.#show(pairs(ofUser(this.user).drafts).get(this.room) ?? "", null);
+    this.#shown = draftOf(this.user, this.room).text;
+    this.#show(this.#shown, null);
   }
 
   #show(text, edit) {
@@ -305,8 +323,8 @@ export class Composer {
   }
 
   #keep(room, text) {
-    const drafts = pairs(ofUser(this.user).drafts).set(room, text);
-    keepForUser(this.user, { drafts: [...drafts].filter(([, draft]) => draft !== "") });
+    if (room === this.room) this.#shown = text;
+    keepDraft(this.user, room, { text });
   }
 
   #onKey(event) {

@@ -1,6 +1,6 @@
 // The quotation of a message that is being written: a card above the field. Its reference is stored with the draft.
 
-import { keepForUser, ofUser, pairs } from "../model/memory.js";
+import { draftOf, keepDraft } from "../model/drafts.js";
 import { element } from "../widgets/dom.js";
 import { placeholder } from "./linked_view.js";
 import { previewOf } from "./quoted.js";
@@ -37,16 +37,24 @@ export class DraftQuotation {
   /** @param {string} user @param {string} draft a room, or a thread as ROOM/ROOT */
   open(user, draft) {
     [this.#user, this.#draft] = [user, draft];
-    this.reference = pairs(ofUser(user).quotes).get(draft);
+    this.reference = draftOf(user, draft).quote;
     const card = this.reference ? previewOf(this.reference, draft.split("/")[0]) : placeholder("loading");
     this.node.hidden = this.isEmpty;
     this.node.replaceChildren(...(this.isEmpty ? [] : [card, this.#remove]));
   }
 
+  /** Shows what another tab has stored. A quotation that this tab still waits for gives way. @returns {boolean} whether it differs */
+  follow() {
+    if (draftOf(this.#user, this.#draft).quote === this.reference) return false;
+    this.#requests.delete(`${this.#user} ${this.#draft}`);
+    this.open(this.#user, this.#draft);
+    return true;
+  }
+
   /** @param {string} draft @param {string | undefined} reference @param {string} [user] */
   set(draft, reference, user = this.#user) {
     this.#requests.delete(`${user} ${draft}`);
-    keepForUser(user, { quotes: [...pairs(ofUser(user).quotes).set(draft, reference)].filter(([, kept]) => kept) });
+    keepDraft(user, draft, { quote: reference });
     if (user === this.#user && draft === this.#draft) this.open(user, draft);
   }
 

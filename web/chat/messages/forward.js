@@ -1,6 +1,9 @@
 // The dialog that forwards a message. It posts a quotation, so the message keeps its readers, and follows its edits and its deletion.
-// For recipients who may not read the message, it offers a copy of the text.
+// For recipients who may not read the message, it offers a copy. The page downloads the files of a copy and uploads them again, so they
+// belong to the new message like any upload: they have its readers and its lifetime, and count for the quota of its writer.
 
+import { bytesOf } from "../files/addresses.js";
+import { Upload, keep } from "../files/uploads.js";
 import { ask, chat } from "../model/state.js";
 import { say } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
@@ -14,22 +17,36 @@ import { OUTSIDERS, drafted, previewOf } from "./quoted.js";
 import { readable, subjectOf, withCopy } from "./quoting.js";
 import { recipientFields } from "./recipients.js";
 
-/** Only a member can write, so the user joins the room `id`. @param {string} id @param {string} text @param {string} [reference] */
-async function post(id, text, reference) {
+/** @typedef {{name: string, bytes: Blob}} Download */
+
+/** @param {import("../files/file_view.js").SharedFile} shared @returns {Promise<Download>} */
+async function download({ file, name }) {
+  try {
+    return { name, bytes: await bytesOf(file) };
+  } catch {
+    throw new Error(`Nothing was sent, because the file ${isolated(name)} cannot be loaded.`);
+  }
+}
+
+/** Only a member can write, so the user joins the room `id`. @param {string} id @param {string} text @param {{reference?: string, files?: Download[]}} parts */
+async function post(id, text, { reference, files = [] }) {
   if (!chat.session?.isIn(id)) {
     const { rooms: [listing] = [] } = await ask("ROOMS", undefined, id).catch(() => ({}));
     if (listing?.no_writing) throw new Error(listing.no_writing);
     chat.roster?.open(chat.roster.enter(id), true);
   }
-  if (!send(id, text, { reference })) throw new Error("Too many messages wait for a server.");
+  if (chat.session?.unsent.isFull) throw new Error("Too many messages wait for a server.");
+  send(id, text, { reference, uploads: files.map(({ name, bytes }) => new Upload({ ...keep(bytes, name), reserved: [] }, bytes)) });
 }
 
 /** @param {HTMLDialogElement} dialog @param {Awaited<ReturnType<typeof subjectOf>>} subject */
 function viewOf(dialog, { original, reference }) {
-  const aboutCopy = `A copy stays as it is when the message is edited or deleted.${original.files ? " Its files are not copied." : ""}`;
+  const aboutCopy = original.files
+    ? "A copy has the text and the files. It stays as it is when the message is edited or deleted."
+    : "A copy stays as it is when the message is edited or deleted.";
   const copy = element("input", { type: "checkbox", name: "copy" });
   const offer = element("div", { className: "offer", role: "status", hidden: true },
-    element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, "Send a copy of the text instead"), hint(aboutCopy));
+    element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, "Send a copy instead"), hint(aboutCopy));
   const comment = element("textarea", { name: "comment", dir: "auto", rows: 2 });
   suggest(comment, userNames);
   const check = async (/** @type {string} */ id) => {
@@ -46,14 +63,15 @@ function viewOf(dialog, { original, reference }) {
     const [{ value: id, text: title }, wasWarned, isCopy] = [list.selectedOptions[0], !offer.hidden, copy.checked || !reference];
     const words = textOnly(comment.value.trim(), "a comment");
     const now = await check(id);
+    const files = isCopy ? await Promise.all((now.original.files ?? []).map(download)) : [];
     if (!dialog.open || (now.hasOutsiders && !wasWarned)) return "Nothing was sent yet. Choose whether to send a copy.";
-    await (isCopy ? post(id, withCopy(now.original, words)) : post(id, words, reference));
+    await (isCopy ? post(id, withCopy(now.original, words), { files }) : post(id, words, { reference }));
     dialog.close();
     say(`Forwarded to ${isolated(title)}.`);
     return undefined;
   };
   return [
-    ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint(`This text is sent as a copy, which all recipients can read. ${aboutCopy}`)]),
+    ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint("This text is sent as a copy, which all recipients can read."), hint(aboutCopy)]),
     form({ name: "forward", verb: "Forward", className: "primary" }, [labelled("To", query), list, offer, labelled("Comment", comment)], submit),
   ];
 }

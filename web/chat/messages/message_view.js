@@ -4,10 +4,11 @@ import { callIn, callView, isRecent } from "./calls.js";
 import { cardOf, home } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
-import { actionOf, commentOf, hasTag, namesOf, wordsOf } from "./commands.js";
+import { actionOf, commentOf, hasTag, isBareForward, namesOf, wordsOf } from "./commands.js";
 import { Controls } from "./controls.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
+import { signOf } from "./icons.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
@@ -156,7 +157,8 @@ export class MessageView {
       state === "failed" && this.#state(state),
       this.#foot(isThere, details, unread),
     ];
-    place(node, [this.head, ...(state === "sending" ? [this.#state(state)] : []), this.body, ...parts.filter(Boolean), ...node.querySelectorAll(".tools")]);
+    const label = isBareForward(message.text) && element("p", { className: "forwarded" }, signOf("forward"), "Forwarded");
+    place(node, [this.head, ...[state === "sending" && this.#state(state), label, this.body, ...parts].filter(Boolean), ...node.querySelectorAll(".tools")]);
   }
 
   // Reactions, replies and notes share one row.

@@ -6,7 +6,7 @@ import { ask, chat } from "../model/state.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { atomsOf } from "../text/markdown.js";
 import { withoutMentionMarks } from "../text/text.js";
-import { commentOf, hasTag, wordsOf } from "./commands.js";
+import { commentOf, hasTag, namesOf, wordsOf } from "./commands.js";
 import { linksIn, lookUp } from "./linked.js";
 import { PLACEHOLDERS } from "./linked_view.js";
 
@@ -48,7 +48,7 @@ function standalone(text) {
 
 /** `comment`, and below it the author and the text of a message. Only the mentions in `comment` notify. @param {Shown} original @param {string} [comment] */
 export function withCopy({ sender, text, files }, comment = "") {
-  const words = standalone(withoutStyles(commentOf(text, files) || (files ? "(a file)" : wordsOf(text))));
+  const words = standalone(withoutStyles(commentOf(text, files) || (files ? namesOf(files) : wordsOf(text))));
   const whole = `${comment}${comment && "\n"}> ${nameOf(sender)} wrote:\n> ${words.replaceAll("\n", "\n> ")}`;
   // Any word may be somebody's name.
   const names = atomsOf(whole, Infinity, (name) => name[0] !== "#", () => ({ ids: [], chars: 1 }), true).filter(({ tag }) => tag === "name");

@@ -39,6 +39,10 @@ class Thread extends Room {
     return seq === this.root;
   }
 
+  isUnread({ seq, isMine }) {
+    return !isMine && seq >= this.newFrom?.seq && seq > this.readUpTo;
+  }
+
   async load() {
     // Only a member gets it.
     await chat.roster.admitted(this.id);
@@ -82,7 +86,11 @@ export class ThreadPanel {
 
   /** Whether the user sees the newest replies to `root`. @param {number} root */
   isLooking(root) {
-    return this.thread !== null && this.thread.root === root && this.thread.isOpened && hasAttention() && !isCovered($("thread")) && this.timeline.hasShownAll;
+    return this.#isReading && this.thread.root === root && this.timeline.hasShownAll;
+  }
+
+  get #isReading() {
+    return this.thread?.isOpened === true && hasAttention() && !isCovered($("thread"));
   }
 
   /** @param {Room} room @param {number} root @param {number} [target] the reply to show */
@@ -132,7 +140,7 @@ export class ThreadPanel {
     $("thread-follow").hidden = thread.follows === undefined;
     write("thread-follow", thread.follows ? "Unfollow" : "Follow");
     if (home.isKept && thread.isOpened) this.#askFollows(thread);
-    if (this.isLooking(thread.root)) this.#markRead(thread);
+    if (this.#isReading) this.#markShown(thread);
   }
 
   async #askFollows(thread) {
@@ -143,11 +151,14 @@ export class ThreadPanel {
     changed();
   }
 
-  async #markRead(thread) {
-    const { id, root, room } = thread;
-    const last = thread.messages.at(-1)?.seq;
-    room.threads.delete(root);
-    thread.unread = 0;
+  async #markShown(thread) {
+    const { id, root, room, messages } = thread;
+    const [count, hasShownAll] = [this.timeline.countShown(), this.timeline.hasShownAll];
+    const last = (hasShownAll ? messages.at(-1) : messages[count - 1])?.seq;
+    if (last === undefined) return;
+    thread.unread = messages.filter((reply) => reply.seq > last && thread.isUnread(reply)).length;
+    if (thread.unread > 0) room.threads.set(root, thread.unread);
+    else room.threads.delete(root);
     if (!room.listing || thread.isTelling || !(last > Math.max(root, thread.readUpTo))) return;
     Object.assign(thread, { isTelling: true, readUpTo: last });
     // A marker that is refused leaves the replies unread.
@@ -162,7 +173,7 @@ export class ThreadPanel {
       warn(wrong ?? "A thread takes text and /me. Use this command in the room.");
       return false;
     }
-    this.timeline.toEnd();
+    this.timeline.toOwnMessage();
     const isSent = send(this.thread.id, text, { ...parts, root: this.thread.root, isInRoom: $("also").checked });
     $("also").checked &&= !isSent;
     return isSent;

@@ -4,6 +4,7 @@
 // as one with 10. The scroller is a reversed column with one child, so that it stays at the newest message by itself.
 
 import { element, place } from "../widgets/dom.js";
+import { isBareForward } from "./commands.js";
 import { Tools } from "./message_tools.js";
 import { MessageView, labelsOf } from "./message_view.js";
 import { areLabelsOutdated, dayName, dayOf } from "../text/times.js";
@@ -41,9 +42,11 @@ export class Timeline {
   #isLow = true;
   // The index of the message to which the user has jumped.
   #target;
+  // Whether a jump or an own message has moved the view, which may have passed unread messages. Nothing is read until the first one is shown.
+  #hasSkipped = false;
 
   // `hooks`: older() loads more history, and newer() more of an excerpt. copy(message) copies a link, and resolves to whether it could.
-  // moved() is called when the end becomes visible or hidden. unsent(room) returns the
+  // moved() is called when the end becomes visible or hidden, and while the user scrolls through unread messages. unsent(room) returns the
   // unacknowledged messages. stateOf(message) is "sending", "safe" or "failed". retry(id) and
   // drop(id) handle refused messages, and uploadOf(note) gives the upload of a file that an unsent message waits for.
   // offers(message) says which tools it has. These call pick(message, button) for an
@@ -74,6 +77,7 @@ export class Timeline {
     this.clear();
     this.room = room;
     this.#target = target;
+    this.#hasSkipped = target !== undefined;
     const count = room.messages.length;
     const unread = room.newFrom ? room.messages.indexOf(room.newFrom) : count;
     const first = target ? placeOf(room.messages, target) : unread;
@@ -104,18 +108,49 @@ export class Timeline {
     return this.#follows && this.#isLow;
   }
 
-  // Whether the user has had all messages on the screen. A card that is still loading may yet push unread ones off it.
+  // Whether the user has had all messages on the screen.
   get hasShownAll() {
-    const isLoading = (node) => this.#views.get(node)?.isLoading && this.#views.get(node).message.seq >= this.room.newFrom?.seq;
-    return this.isAtEnd && !(this.room?.unread > 0 && [...this.#elements.values()].some(isLoading));
+    return this.isAtEnd && !(this.room?.unread > 0 && (this.#hasSkipped || this.#awaitsCard));
+  }
+
+  // Whether the view is at the end, and the unread messages above it were never shown.
+  get hasUnreadAbove() {
+    return this.isAtEnd && this.#hasSkipped && this.room?.unread > 0;
+  }
+
+  // A card that is still loading may yet push unread messages off the screen.
+  get #awaitsCard() {
+    return [...this.#elements.values()].map((node) => this.#views.get(node)).some((view) => view?.isLoading && view.message.seq >= this.room.newFrom?.seq);
+  }
+
+  // The user looks at the timeline. Returns how many of the room's messages are on the screen to their last line, or were scrolled past.
+  countShown() {
+    const { room } = this;
+    if (!(room?.unread > 0) || this.#awaitsCard) return 0;
+    const view = this.scroller.getBoundingClientRect();
+    const boxOf = (message) => this.#elements.get(message?.key)?.getBoundingClientRect();
+    const first = this.#hasSkipped && boxOf(room.firstUnread);
+    if (first && first.top >= view.top - 1 && first.top < view.bottom) this.#hasSkipped = false;
+    if (this.#hasSkipped) return 0;
+    let count = this.#to;
+    while (count > this.#from && !(boxOf(room.messages[count - 1])?.bottom <= view.bottom + 1)) count -= 1;
+    return count;
   }
 
   #look() {
     this.#isLow = this.scroller.scrollTop > -END_PX;
   }
 
+  // The user wants to be done with what is unread.
   toEnd() {
+    this.toOwnMessage();
+    this.#hasSkipped = false;
+  }
+
+  // Shows the end, where the user has just written. What is unread stays so.
+  toOwnMessage() {
     if (this.isAtEnd) return;
+    this.#hasSkipped = true;
     if (!this.#follows) this.#from = Math.max(0, this.room.messages.length - CHUNK);
     this.#follows = true;
     this.#isLow = true;
@@ -167,7 +202,7 @@ export class Timeline {
     const isNeeded = this.#isLow ? above < near && this.#from === 0 : this.#from < AHEAD;
     if (isNeeded && !room.isComplete && !room.isLoading) this.hooks.older();
     if (room.hasNewer && !room.isLoading && below < 2 * near && this.#to > room.messages.length - AHEAD) this.hooks.newer();
-    if (this.isAtEnd !== isAtEnd) this.hooks.moved();
+    if (this.isAtEnd !== isAtEnd || room.unread > 0) this.hooks.moved();
   }
 
   // Where in the room's messages the drawn ones begin that are further than `distance` below the screen, with one screen to spare.
@@ -185,8 +220,9 @@ export class Timeline {
     if (!room) return;
     if (areLabelsOutdated()) calendar += 1;
     if (this.#calendar !== calendar) this.#relabel();
+    this.#hasSkipped &&= room.unread > 0 || room.isExcerpt || room.isCatchingUp;
     const isAtEnd = this.isAtEnd;
-    const unseen = isAtEnd ? this.#firstUnseen() : -1;
+    const unseen = isAtEnd && !this.#hasSkipped ? this.#firstUnseen() : -1;
     if (this.#follows) {
       this.#to = room.messages.length;
       if (isAtEnd) this.#from = Math.max(this.#from, Math.min(this.#to - DRAWN_MAX, unseen < 0 ? Infinity : unseen));
@@ -260,7 +296,7 @@ export class Timeline {
       if (isNew) line("new", "new", "New");
       const isTarget = this.#isTarget(message);
       const isFirst =
-        isNewDay || isNew || isTarget || isFirstReply || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
+        isNewDay || isNew || isTarget || isFirstReply || isBareForward(message.text) || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
       const drawn = this.#elements.get(message.key);
       const node = drawn ?? this.#build(message);
       used.set(message.key, node);

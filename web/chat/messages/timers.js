@@ -7,6 +7,7 @@ import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
 import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
+import { MORNING_HOUR } from "../text/reminders.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -16,10 +17,10 @@ import { warnOfMissed } from "./missed.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, isTyped?: boolean}} Timer A new one has no id, and a reminder has no room. A typed text is nowhere else. */
+/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+ * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
-const MORNING_HOUR = 9;
 
 /** The version changes when the servers may have other timers. */
 export const timers = { version: 0 };
@@ -60,7 +61,7 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped }, done) {
+export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
   const title = room ? "Send later" : "Remind me";
   const sheet = new Sheet(title);
@@ -68,6 +69,7 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped 
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
+    if (isOutdated?.()) throw new Error("Another tab has changed or sent this draft. Close this dialog to see what is left.");
     if (chosen() < chatNow() - MINUTE_MS) throw new Error("This time has passed.");
     const line = withoutEmptyItem(words.value).trimEnd() || (quote ? FORWARDED : "");
     if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), "sent later");

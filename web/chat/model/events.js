@@ -53,17 +53,18 @@ function dropArrived({ id: room, byKey }) {
   for (const { id } of arrived) changeUnsent(() => unsent.take(id));
 }
 
-function onMessage({ room, chat: said }) {
+function onMessage({ room, chat: said, isMissed }) {
   if (!chat.rooms.has(room) && !chat.roster.isKept) act(chat.session.put(questions.own()));
   const known = chat.roster.enter(room);
   const { thread, imported } = known.detailsOf(said.seq) ?? {};
   const root = known.shows(said) ? undefined : thread;
   const isSeen = chat.sees(known, root);
-  const message = known.add(said, isSeen || imported);
+  // Missed messages come all at once, and may not fit on the screen. They count until the timeline has shown them.
+  const message = known.add(said, (isSeen && !isMissed) || imported);
   if (message) noteNew(known, message, thread, imported);
   if (message && !message.isMine && !imported && root && !isSeen && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);
   const dropped = message && isSeen && !root ? known.trim() : 0;
-  publish("message", { room: known, said, message, thread, root, isSeen, isImported: imported, dropped });
+  publish("message", { room: known, said, message, thread, root, isSeen, isMissed, isImported: imported, dropped });
 }
 
 // What a new message says about its sender and its room.

@@ -56,8 +56,8 @@ export const keepForTab = (value) => write("sessionStorage", TAB, value);
 export const ofAll = () => load(ALL);
 export const keepForAll = (changes) => store(ALL, { ...ofAll(), ...changes });
 
-// {token, usedAt, rooms: names, last: the open room, read: [room, time], …, drafts: [room, text], …, quotes: [room, reference], …,
-// files: [room, the files of its draft], …, isMoved: the servers have got these rooms, isNew: the welcome is shown, closed: [conversation, time of its last message then], …}
+// {token, usedAt, rooms: names, last: the open room, read: [room, time], …,
+// isMoved: the servers have got these rooms, isNew: the welcome is shown, closed: [conversation, time of its last message then], …}
 const userKey = (name) => `${ALL}.user.${name}`;
 export const ofUser = (name) => load(userKey(name));
 export const keepForUser = (name, changes) => store(userKey(name), { ...ofUser(name), ...changes });

@@ -73,7 +73,8 @@ export class Reading {
   keepMarker(room) {
     const markers = pairs(ofUser(room.me).read);
     keepForUser(room.me, { read: [...markers.set(room.id, Math.max(room.readUntil, markers.get(room.id) ?? 0))] });
-    if (this.session.design === "ring" || room.staysUnread || (room.readUntil <= room.toldUntil && !room.listing?.marked)) return;
+    const isNews = room.listing?.marked ? room.unread === 0 : room.readUntil > room.toldUntil;
+    if (this.session.design === "ring" || room.staysUnread || !isNews) return;
     room.isAhead = true;
     this.#untold.add(room);
     if (!this.#isPausing) this.#tellAndPause();

@@ -2,7 +2,7 @@
 
 import { isArchived, labelOf, titles } from "./directory.js";
 import { nameOf, people } from "./people.js";
-import { partner } from "../session/session_state.js";
+import { KEEPS_UNREAD, partner } from "../session/session_state.js";
 import { isolated, mentions } from "../text/text.js";
 
 // If a room has more messages, the oldest are dropped. Scrolling up loads them again.
@@ -47,8 +47,9 @@ export class Room {
   moreMembers = 0;
   unread = 0;
   mentions = 0;
-  // The first unread message. A line is shown above it.
+  // The first unread message. A line is shown above it, which stays there while the user reads on.
   newFrom = null;
+  #keepsLine = false;
   isLoading = true;
   // Whether the first history was requested, and whether it has arrived.
   isWanted = false;
@@ -222,8 +223,8 @@ export class Room {
     if (loaded.length > 0 && !(this.oldest?.seq < loaded[0].seq)) this.oldest = loaded[0];
     const count = this.#insert(loaded) + this.addDeletedRoots();
     this.isOpened = true;
-    // Without a marker, nothing is unread in a room that the user joins, and in a conversation everything after the user's last message.
-    this.readUntil ??= this.messages.findLast((message) => message.isMine || !this.isPrivate)?.at ?? 1;
+    // Without a marker, nothing is unread in a room that the user joins, and in a conversation everything after the user's last answer.
+    this.readUntil ??= this.messages.findLast(({ isMine, id }) => (isMine && !id.endsWith(KEEPS_UNREAD)) || !this.isPrivate)?.at ?? 1;
     this.#recount();
     return count;
   }
@@ -275,10 +276,25 @@ export class Room {
     return !this.isOpened || (this.hasMoreUnread && this.byKey.size < MESSAGES_MAX);
   }
 
+  // Only meaningful while `unread` is not 0.
+  isUnread(message) {
+    return this.#isAfterMarker(message) && (!message.isMine || this.listing?.marked === true) && message.text !== null;
+  }
+
+  get firstUnread() {
+    return this.unread > 0 ? this.messages.find((message) => this.isUnread(message)) : undefined;
+  }
+
+  // Moves the line to the first message that is still unread.
+  renewLine() {
+    this.#keepsLine = false;
+    this.newFrom = this.firstUnread ?? null;
+  }
+
   #recount() {
     if (this.listing && this.unread === 0) return;
-    const unread = this.messages.filter((message) => this.#isAfterMarker(message) && (!message.isMine || this.listing?.marked) && message.text !== null);
-    this.newFrom = unread[0] ?? this.newFrom;
+    const unread = this.messages.filter((message) => this.isUnread(message));
+    if (!this.#keepsLine) this.newFrom = unread[0] ?? this.newFrom;
     if (this.listing) return;
     this.unread = unread.length;
     this.mentions = unread.filter((message) => message.isMention).length;
@@ -286,7 +302,7 @@ export class Room {
 
   #count(message) {
     if (message.isMine) return;
-    if (this.unread === 0) this.newFrom = message;
+    if (this.unread === 0) [this.newFrom, this.#readIndex] = [message, message.seq - 1];
     this.unread += 1;
     // With a listing, only the servers know whom @here and @channel mention.
     this.mentions += message.isMention && (!this.listing || this.#isAllMention) ? 1 : 0;
@@ -314,6 +330,25 @@ export class Room {
     this.#readIndex = this.messages.at(-1)?.seq ?? 0;
     this.unread = 0;
     this.mentions = 0;
+    this.#keepsLine = false;
+    return true;
+  }
+
+  // Marks the first `count` of `messages` as read. Returns whether any of them was unread.
+  markFirstRead(count) {
+    // A marker would end the user's own mark for all messages.
+    if (this.unread === 0 || this.listing?.marked) return false;
+    const [shown, rest] = [this.messages.slice(0, count), this.messages.slice(count)].map((part) => part.filter((message) => this.isUnread(message)));
+    // The marker is a time, which several messages can share.
+    const end = rest.reduce((least, { at }) => Math.min(least, at), Infinity);
+    const read = shown.filter(({ at }) => at < end);
+    if (read.length === 0) return false;
+    if (rest.length === 0) return this.markRead();
+    this.readUntil = read.reduce((most, { at }) => Math.max(most, at), this.readUntil);
+    this.#readIndex = read.at(-1).seq;
+    this.#keepsLine = true;
+    this.unread = Math.max(1, this.unread - read.length);
+    this.mentions = Math.max(0, this.mentions - read.filter(({ isMention }) => isMention).length);
     return true;
   }
 

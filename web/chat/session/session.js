@@ -40,6 +40,8 @@ export class Session {
   #onlineOnce = false;
   // The id that a recovered chat has.
   #chatId;
+  // The chat's time at the last welcome. Earlier messages were missed.
+  #welcomedAt;
   #detours;
 
   // `life` is what `save` returned, or {name} for a new session. `password` may be an invitation; then `chosen` is the new password.
@@ -232,7 +234,7 @@ export class Session {
     const room = chat.room_id;
     // The room is unknown if the message crossed our LEAVE_ROOM.
     const taken = this.#viewOf(room)?.deliver(chat);
-    if (taken?.isNew) this.#tell("message", { room, chat });
+    if (taken?.isNew) this.#tell("message", { room, chat, isMissed: taken.isHistory || chat.timestamp <= this.#welcomedAt });
     if (taken?.history) this.#tell("history", { room, ...taken.history });
   }
 
@@ -301,6 +303,7 @@ export class Session {
     this.name = content?.user ?? this.name;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
+    this.#welcomedAt = content?.log_time;
     this.chatUrl = content?.chat_url;
     this.tellsChanges = content?.tells_changes === true;
     this.#authenticated = content?.authenticated === true;

@@ -20,6 +20,9 @@ export function partner(room, me) {
   return users.length === 2 && users.includes(me) ? users.find((user) => user !== me) ?? me : undefined;
 }
 
+// The end of the id of a message that marks nothing as read: src/server/chat_state/marks/writing.rs.
+export const KEEPS_UNREAD = "-keep-unread";
+
 const numberOf = ({ id }) => Number(id.split("-")[1]);
 
 // The user's messages that were neither acknowledged nor discarded, in the order written.
@@ -53,7 +56,7 @@ export class Unsent {
 
   #append(chat, payload) {
     this.last += 1;
-    const id = `${this.prefix}-${this.last}`;
+    const id = `${this.prefix}-${this.last}${chat.change ? "" : KEEPS_UNREAD}`;
     this.#chats.set(id, { id, ...chat, bytes: new TextEncoder().encode(payload).length, sent: false, doubtful: false });
   }
 
@@ -213,7 +216,7 @@ export class RoomView {
     this.#left = 0;
   }
 
-  // Handles a delivered CHAT. Returns {isNew: whether to show it, history: a batch that is now complete}.
+  // Handles a delivered CHAT. Returns {isNew: whether to show it, isHistory: whether it is replayed, history: a batch that is now complete}.
   deliver(chat) {
     const isHistory = this.#left > 0;
     if (isHistory) this.#left -= 1;
@@ -227,7 +230,7 @@ export class RoomView {
     const isRepeat = this.#shown.has(key) && (isHistory || this.#shown.get(key) === chat.timestamp);
     this.#shown.set(key, chat.timestamp);
     if (this.#shown.size > SHOWN_MAX) this.#shown.delete(this.#shown.keys().next().value);
-    return { isNew: !isRepeat && !isBatched, history };
+    return { isNew: !isRepeat && !isBatched, isHistory, history };
   }
 
   // Handles a DELETE, which may be a part of the history.

@@ -3,12 +3,13 @@
 import { clearNotice, warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
 import { withoutMentionMarks } from "../text/text.js";
-import { wordsOf } from "../messages/commands.js";
+import { isBareForward, wordsOf } from "../messages/commands.js";
 import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { keepForAll, ofAll } from "../model/memory.js";
 import { nameOf } from "../model/people.js";
+import { ask } from "../model/state.js";
 import { registration } from "./offline.js";
 
 // If more messages arrive at once, only their number is read out.
@@ -113,12 +114,19 @@ function chime() {
   }, CHIME_MS);
 }
 
+// The words of the message at `seq`. A forward without a comment has those of its original, if the user may read that.
+async function wordsAt(text, id, seq) {
+  if (!isBareForward(text)) return wordsOf(text);
+  const { quoted: [original] = [] } = await ask("QUOTATION", { quoted_by: seq }, id).catch(() => ({}));
+  return original?.state === "shown" ? `Forwarded: ${original.author}: ${original.excerpt}` : "Forwarded: a message that you cannot read";
+}
+
 // A click on the notification calls `open(room)`, or leads to the message at `seq`.
 export async function notify(title, text, room, open, seq) {
   if (isQuiet(home.card)) return;
   if (ofAll().sound) chime();
   if (!isNotifying()) return;
-  const body = withoutMentionMarks(withoutStyles(wordsOf(text))).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
+  const body = withoutMentionMarks(withoutStyles(await wordsAt(text, room, seq))).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
   // It replaces the last one of its room, which is silent without `renotify`.
   const options = { body: body.slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;

@@ -21,6 +21,8 @@ import { Search } from "./search.js";
 import { conversation, partner } from "../session/session_state.js";
 import { act, ask, changed, chat, isModerator } from "../model/state.js";
 import { isolated } from "../text/text.js";
+import { reminderIn } from "../text/reminders.js";
+import { chatNow } from "../session/chat_time.js";
 import { ThreadPanel } from "../messages/thread_panel.js";
 import { Timeline } from "../messages/timeline.js";
 import { editTimer } from "../messages/timers.js";
@@ -68,8 +70,11 @@ export function titleOf(id) {
   return chat.rooms.get(id)?.title ?? (other ? `@${nameOf(other)}` : `#${labelOf(id)}`);
 }
 
-/** Whether the user sees the newest messages of `room`. @param {Room} room */
-export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.hasShownAll && !isCovered($("talk"));
+/** Whether what the timeline shows of `room` counts as read. @param {Room} room */
+export const isReading = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && !isCovered($("talk"));
+
+/** Whether the user sees the newest messages of `room`, and has skipped none. @param {Room} room */
+export const isLooking = (room) => isReading(room) && timeline.hasShownAll;
 
 /** Slides a drawer over the messages. @param {"rooms" | "members"} name */
 export function openDrawer(name) {
@@ -136,7 +141,7 @@ function returnBehindList() {
 function makePresent(id, seq, isChosen) {
   const { roster, rooms, session } = chat;
   const room = roster.enter(id);
-  if (chat.present?.unread === 0) chat.present.newFrom = null;
+  chat.present?.renewLine();
   if (chat.present && chat.present !== room) roster.turnFrom(chat.present);
   chat.present = room;
   if (isChosen) room.staysUnread = false;
@@ -179,7 +184,8 @@ export function replaceLostRoom() {
   if (!chat.present.isLocked || (draft === "" && performance.now() > typedAt + WRITING_MS)) openAnother();
   else {
     talkTo(chat.session.name);
-    composer.append(draft);
+    // Each tab of this room does the same.
+    if (!composer.field.value.includes(draft)) composer.append(draft);
   }
 }
 
@@ -215,12 +221,19 @@ export function follow({ id, seq, stamp, isThread }) {
   explain(id.includes("+") ? "This message is in a conversation of other people. Only they can read it." : "This link names no room.");
 }
 
+/** The user wants to be done with the unread messages of the room. */
 export function toEnd() {
+  toOwnMessage();
+  timeline.toEnd();
+}
+
+/** The user writes in the room. Messages that were not shown stay unread. */
+export function toOwnMessage() {
   if (jump.excerpt) timeline.show(chat.present);
   jump.end();
   chat.present.staysUnread = false;
   setAddress(hashOf(chat.present.id));
-  timeline.toEnd();
+  timeline.toOwnMessage();
   changed();
 }
 
@@ -275,7 +288,7 @@ function refusalOf(wish) {
 function grant(wish, user, words, refuse) {
   const { present, roster } = chat;
   if (wish === "help") showDialog($("help"));
-  else if (wish === "remind") editTimer({ text: words, isTyped: true });
+  else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow()), isTyped: true });
   else if (wish === "call") $("start-call").click();
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(`Not invited: ${reason}.`));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
@@ -334,6 +347,6 @@ function obey(line, { uploads, reference }) {
   else if (type) change(type === "AWAY" ? undefined : room.id, content);
   if (to) talkTo(to);
   if (!text && uploads.length === 0 && !reference) return true;
-  toEnd();
+  toOwnMessage();
   return send(chat.present.id, text, { uploads, reference });
 }

@@ -32,8 +32,8 @@ async function tellOf({ room, message }) {
 }
 
 /** @param {News["message"]} arrival */
-function onMessage({ room, said, message, thread, root, isSeen, isImported, dropped }) {
-  if (thread && thread === threadPanel.thread?.root) threadPanel.thread?.add(said, isImported || threadPanel.isLooking(thread));
+function onMessage({ room, said, message, thread, root, isSeen, isMissed, isImported, dropped }) {
+  if (thread && thread === threadPanel.thread?.root) threadPanel.thread?.add(said, isImported || (!isMissed && threadPanel.isLooking(thread)));
   if (!message) return;
   if (thread) noteRevision(room.id);
   stopsTyping(message.sender);

@@ -10,7 +10,7 @@ import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
 import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "../text/irc_styles.js";
-import { isLooking, jump, showComposer, threadPanel, timeline } from "./navigation.js";
+import { isReading, jump, showComposer, threadPanel, timeline } from "./navigation.js";
 import { clearMemberList, drawMemberList } from "./member_list.js";
 import { placeNotice } from "./notice.js";
 import { drawOwnMenu } from "./own_menu.js";
@@ -53,8 +53,8 @@ function showTalk() {
   $("talk").classList.toggle("waiting", !$("waits").hidden);
   write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. What you write is kept, and is delivered when that site is back.` : "");
   $("empty").hidden = $("composer").hidden || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
-  $("to-end").hidden = timeline.isAtEnd || present.held !== undefined;
-  write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓");
+  $("to-end").hidden = (timeline.isAtEnd && !timeline.hasUnreadAbove) || present.held !== undefined;
+  write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ${timeline.hasUnreadAbove ? "↑" : "↓"}` : "To the newest ↓");
 }
 
 function showPlaces(inboxBadge, rooms) {
@@ -96,12 +96,19 @@ let writtenIn;
 function followOwnMessage(room) {
   const hasWritten = !jump.excerpt && (room === writtenIn || (room.isCatchingUp && timeline.hooks.unsent(room).some(({ failure }) => !failure)));
   writtenIn = hasWritten && room.isCatchingUp ? room : undefined;
-  if (hasWritten && !room.isCatchingUp) timeline.toEnd();
+  if (hasWritten && !room.isCatchingUp) timeline.toOwnMessage();
+}
+
+/** @param {import("../model/rooms.js").Room} room */
+function markShown(room) {
+  if (!isReading(room)) return;
+  const count = timeline.countShown();
+  if (timeline.hasShownAll ? room.markRead() : room.markFirstRead(count)) chat.reading.keepMarker(room);
 }
 
 /** @param {string} inboxBadge */
 export function refresh(inboxBadge) {
-  const { present, roster, reading } = chat;
+  const { present, roster } = chat;
   jump.merge();
   drawBotReplies();
   threadPanel.draw();
@@ -109,7 +116,7 @@ export function refresh(inboxBadge) {
   if (!jump.excerpt && timeline.room !== shown) timeline.show(shown);
   timeline.draw();
   followOwnMessage(present);
-  if (isLooking(present) && present.markRead()) reading.keepMarker(present);
+  markShown(present);
   const { sorted } = roster;
   showRooms(sorted, present);
   showTitle(mainList()?.title ?? present.title, sorted);

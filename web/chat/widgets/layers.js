@@ -155,6 +155,7 @@ function leadToField(event, target) {
 
 addEventListener("pointerdown", ({ target }) => {
   pressed = target instanceof Element ? target : null;
+  document.body.classList.remove("by-keyboard");
 }, { capture: true });
 
 // A player that has the focus keeps all keys to itself. A user of the keyboard wants that, and a user of the mouse does not.
@@ -167,7 +168,10 @@ for (const type of ["play", "pause", "seeked", "volumechange"]) {
 // It listens on the window, so that a field or a list of suggestions can take a key first.
 addEventListener("keydown", (event) => {
   const { key, target } = event;
-  if (key === "Tab" || key.startsWith("Arrow")) pressed = null;
+  if (key === "Tab" || key.startsWith("Arrow")) {
+    pressed = null;
+    document.body.classList.add("by-keyboard");
+  }
   if (event.defaultPrevented || !(target instanceof Element)) return;
   if (key === "Escape") {
     if (!isComposing(event) && dismissTop()) event.preventDefault();
