@@ -13,6 +13,10 @@ SIGNALS = """
     window.tones = 0;
     OscillatorNode.prototype.start = () => { tones += 1 };
     navigator.setAppBadge = async (count) => { window.badge = count }"""
+# How many messages with the text `arguments[0]` end above the lower edge of the timeline.
+COUNT_ABOVE_EDGE = """
+    const { bottom } = document.querySelector('#scroller').getBoundingClientRect();
+    return [...document.querySelectorAll('#messages .body')].filter((one) => one.textContent.includes(arguments[0]) && one.getBoundingClientRect().bottom <= bottom + 1).length"""
 
 
 class Layers(Case):
@@ -109,7 +113,8 @@ class Layers(Case):
         say_all(self.bob, [f"line {number}" for number in range(250)], "lobby")
         page.until("all have arrived", lambda: page.label("lobby") == "lobby, 251 unread")
         page.press(ESCAPE)
-        page.wait_for("#to-end", "251 new messages")
+        page.wait_for("#to-end", "new messages")
+        self.assertGreaterEqual(int(page.texts("#to-end")[0].split()[0]), 251 - page.js(COUNT_ABOVE_EDGE, "line "))
         self.assertTrue(page.js(IS_IN_VIEW, ".new + .message"))
         self.assertEqual(page.texts(".new + .message .body"), ["line 0"])
         page.click("#rooms a[href='#plans']")

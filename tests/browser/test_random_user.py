@@ -56,7 +56,7 @@ class Judge:
                 self.skipped.add(text)
             is_read = listing and (not listing.get("unread") or said["seq"] <= listing["read_index"])
             if is_read and text not in self.skipped and not any(text in texts for texts in self.shown.values()):
-                seen["faults"].append(f"read: no tab has shown {text!r} in {said['room_id']}")
+                seen["faults"].append(f"read: no tab has shown {text!r} of the time {said['timestamp']}, although the servers say {listing}")
                 break
         return seen
 
@@ -197,6 +197,8 @@ class User:
         page.click(f".sheet option[value='{target}']")
         if self.random.random() < 0.5:
             page.js("document.querySelector('.sheet [name=copy]').checked = true")
+        page.click(".sheet [name=forward] .primary")
+        # A warning about readers without access needs a second click.
         page.until("it is forwarded", lambda: page.js("const [send] = document.querySelectorAll('.sheet[open] [name=forward] .primary'); send?.click(); return !send"))
         return target
 
@@ -212,6 +214,8 @@ class User:
             page.reload()
             page.wait_for("#chat")
         page.press("on the train" + ENTER)
+        if page.is_phone:
+            page.js("document.activeElement.closest('.composer')?.requestSubmit()")
         page.js("observer.setOffline(false)")
         page.until(f"the page is back, after {self.steps}", lambda: page.js("return observer.isBack()"))
         self.settle_in()

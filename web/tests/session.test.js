@@ -56,6 +56,15 @@ test("a message is shown once", () => {
   same(session.receive(chat("new", 2), 0).events, []);
 });
 
+test("a room is replayed until its last missed message has arrived", () => {
+  const session = joined();
+  session.lost();
+  const [join] = welcome(session, "n2:1");
+  session.receive(ack(join, { content: { history: 2 }, position: 1 }), 0);
+  const course = [2, 3, 4].map((position) => [session.receive(chat(`m${position}`, position), 0).events[0].isMissed, session.isReplaying("lobby")]);
+  same(course, [[true, true], [true, false], [false, false]]);
+});
+
 test("a reload goes on with the session and its messages", () => {
   const session = joined();
   session.say("lobby", "kept", 7);

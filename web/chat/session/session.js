@@ -129,6 +129,12 @@ export class Session {
     return this.#rooms.has(room);
   }
 
+  // Whether missed messages of `room` may still be on their way.
+  isReplaying(room) {
+    const view = this.#rooms.get(room);
+    return this.#resume !== null || (view?.joined === true && !view.hasHistory);
+  }
+
   leave(room) {
     this.unsent.forget(room);
     this.#flush();

@@ -101,7 +101,8 @@ function followOwnMessage(room) {
 
 /** @param {import("../model/rooms.js").Room} room */
 function markShown(room) {
-  if (!isReading(room)) return;
+  // A marker is a time, so it would also cover the messages of the same millisecond that have not arrived yet.
+  if (!isReading(room) || chat.session.isReplaying(room.id)) return;
   const count = timeline.countShown();
   if (timeline.hasShownAll ? room.markRead() : room.markFirstRead(count)) chat.reading.keepMarker(room);
 }
