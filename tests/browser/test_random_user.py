@@ -268,6 +268,8 @@ class RandomUser(Case):
             bob.say("@ann please look", room)
         for tab in tabs[1::-1]:
             page.switch(tab)
+            # A new tab has the focus in its address bar.
+            page.devtools("Page.bringToFront")
             page.js("window.observer?.setOffline(false); history.replaceState(null, '', arguments[0])", f"#{rooms[0]}")
             page.devtools("Page.resetNavigationHistory")
             page.reload()

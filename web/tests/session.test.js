@@ -63,6 +63,8 @@ test("a room is replayed until its last missed message has arrived", () => {
   session.receive(ack(join, { content: { history: 2 }, position: 1 }), 0);
   const course = [2, 3, 4].map((position) => [session.receive(chat(`m${position}`, position), 0).events[0].isMissed, session.isReplaying("lobby")]);
   same(course, [[true, true], [true, false], [false, false]]);
+  const [shows] = session.put([{ type: "HEARTBEAT" }, { kind: "probe", flushes: true }]).send;
+  same([session.isReplaying("lobby"), kinds(session.receive(ack(shows), 0).events), session.isReplaying("lobby")], [true, ["flushed"], false]);
 });
 
 test("a reload goes on with the session and its messages", () => {

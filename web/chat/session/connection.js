@@ -65,7 +65,7 @@ export class Connection {
     const content = { shows: room, hidden: document.hidden };
     if (room === undefined || !this.session.isOnline || this.#told === JSON.stringify(content)) return;
     this.#told = JSON.stringify(content);
-    this.do(this.session.put([{ type: "HEARTBEAT", content }, { kind: "probe" }]));
+    this.do(this.session.put([{ type: "HEARTBEAT", content }, { kind: "probe", flushes: !document.hidden }]));
   }
 
   // A guest would lose its name.

@@ -5,7 +5,8 @@ const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY", "ACCOUNT", "LOGIN", "COMMAND
 // These kinds of them change nothing.
 const READING = ["show", "devices"];
 
-/** @typedef {{kind: string, message?: object, asker?: object}} Request Only one with its `message` can be repeated. */
+/** @typedef {{kind: string, message?: object, asker?: object, flushes?: boolean}} Request
+ * Only one with its `message` can be repeated. The answer to one that `flushes` follows the messages that the server has delayed. */
 
 /** @param {Request | undefined} request */
 export const isSentOnce = ({ message } = {}) => SENT_ONCE.includes(message?.type) && !READING.includes(message.content?.kind);
@@ -19,6 +20,10 @@ export class Requests {
   /** Whether the server owes an answer that the user waits for. */
   get isAsked() {
     return [...this.#open.values()].some((request) => request.kind !== "probe");
+  }
+
+  get isFlushing() {
+    return [...this.#open.values()].some((request) => request.flushes);
   }
 
   /** @param {string} id @param {Request} request */

@@ -129,10 +129,10 @@ export class Session {
     return this.#rooms.has(room);
   }
 
-  // Whether missed messages of `room` may still be on their way.
+  // Whether missed or delayed messages of `room` may still be on their way.
   isReplaying(room) {
     const view = this.#rooms.get(room);
-    return this.#resume !== null || (view?.joined === true && !view.hasHistory);
+    return this.#resume !== null || this.#requests.isFlushing || (view?.joined === true && !view.hasHistory);
   }
 
   leave(room) {
@@ -290,6 +290,7 @@ export class Session {
     }
     const request = chat ?? this.#requests.take(message.message_id);
     if (request?.asker) this.#tell("inquiry", { asker: request.asker, content: { room_id: message.room_id } });
+    if (request?.flushes) this.#tell("flushed");
     if (request?.kind === "hello") this.#onWelcome(message);
     if (request?.kind === "join") this.#onJoined(request, message);
   }
