@@ -21,9 +21,12 @@
 //! It also precedes an edit whose mention may be mailed, and the erasure of one among several reactions under a name.
 //!
 //! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
-//! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first unconfirmed jump that lets a token, an invitation or an upload expire.
-//! It also precedes the entry that [settles the meaning of old tokens](super::accounts::before_0_6), and the first TOPIC with a key.
-//! It also precedes the first file that a repeated [import](super::imports) adds, and the return of a restored first site.
+//! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first of these:
+//!
+//! * an unconfirmed jump that lets a token, an invitation or an upload expire
+//! * a message that has to [leave earlier ones unread](super::marks::writing)
+//! * the entry that [settles the meaning of old tokens](super::accounts::before_0_6), and a TOPIC with a key
+//! * a file that a repeated [import](super::imports) adds, and the return of a restored first site
 //!
 //! A new chat starts with the newest of these entries that all its founders know. They have the message id [`FOUNDING_ID`].
 

@@ -40,6 +40,8 @@ export class Session {
   #onlineOnce = false;
   // The id that a recovered chat has.
   #chatId;
+  // The chat's time at the last welcome. Earlier messages were missed.
+  #welcomedAt;
   #detours;
 
   // `life` is what `save` returned, or {name} for a new session. `password` may be an invitation; then `chosen` is the new password.
@@ -125,6 +127,12 @@ export class Session {
 
   isIn(room) {
     return this.#rooms.has(room);
+  }
+
+  // Whether missed or delayed messages of `room` may still be on their way.
+  isReplaying(room) {
+    const view = this.#rooms.get(room);
+    return this.#resume !== null || this.#requests.isFlushing || (view?.joined === true && !view.hasHistory);
   }
 
   leave(room) {
@@ -232,7 +240,7 @@ export class Session {
     const room = chat.room_id;
     // The room is unknown if the message crossed our LEAVE_ROOM.
     const taken = this.#viewOf(room)?.deliver(chat);
-    if (taken?.isNew) this.#tell("message", { room, chat });
+    if (taken?.isNew) this.#tell("message", { room, chat, isMissed: taken.isHistory || chat.timestamp <= this.#welcomedAt });
     if (taken?.history) this.#tell("history", { room, ...taken.history });
   }
 
@@ -282,6 +290,7 @@ export class Session {
     }
     const request = chat ?? this.#requests.take(message.message_id);
     if (request?.asker) this.#tell("inquiry", { asker: request.asker, content: { room_id: message.room_id } });
+    if (request?.flushes) this.#tell("flushed");
     if (request?.kind === "hello") this.#onWelcome(message);
     if (request?.kind === "join") this.#onJoined(request, message);
   }
@@ -301,6 +310,7 @@ export class Session {
     this.name = content?.user ?? this.name;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
+    this.#welcomedAt = content?.log_time;
     this.chatUrl = content?.chat_url;
     this.tellsChanges = content?.tells_changes === true;
     this.#authenticated = content?.authenticated === true;
