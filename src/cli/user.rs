@@ -82,17 +82,8 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     let (servers, mut what) = (Servers::find(&args.connect)?, args.what);
     find_names(&mut what, &args.typed, &servers)?;
     if args.mail.is_some() {
-        let (AccountCommand::Passwd { invite, .. }
-        | AccountCommand::Add {
-            invite,
-            options: AddOptions { bot: false, webhook: None, .. },
-            ..
-        }) = &mut what
-        else {
-            return Err(StartError::Usage("--mail invites a person, with add or passwd".into()));
-        };
+        make_invitation(&mut what)?;
         mail::check(&servers)?;
-        *invite = true;
     }
     let naming = match &mut what {
         AccountCommand::List => return list(args.format, &servers),
@@ -152,6 +143,19 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         show!("{}\n", token.reveal());
     }
     Ok(Outcome::Done)
+}
+
+/// Makes `what` an invitation, as `--mail` implies.
+fn make_invitation(what: &mut AccountCommand) -> Result<(), StartError> {
+    let (AccountCommand::Passwd { invite, .. }
+    | AccountCommand::Add {
+        invite, options: AddOptions { bot: false, webhook: None, .. }, ..
+    }) = what
+    else {
+        return Err(StartError::Usage("--mail invites a person, with add or passwd".into()));
+    };
+    *invite = true;
+    Ok(())
 }
 
 fn list(format: Format, servers: &Servers) -> Result<Outcome, StartError> {

@@ -168,7 +168,7 @@ impl Sender<'_> {
             match self.upload(attachment, by)? {
                 Uploaded::As(file) => files.push(file),
                 Uploaded::LeftOut if words.is_some() => {
-                    text.extend(["\n📎 ", &name_of(attachment)])
+                    text.extend(["\n📎 ", &name_of(attachment)]);
                 }
                 Uploaded::LeftOut => {}
                 Uploaded::Postponed => postponed.push(*attachment),

@@ -64,7 +64,10 @@ export async function followAccount(name, token, url) {
   const drafts = new Map(all.map(([room, { text }]) => [room, text]));
   for (const { room, text } of unsentOf(name).reverse()) drafts.set(room, `${text.split("\x01").at(-1)}\n${drafts.get(room) ?? ""}`.trim());
   const quotes = new Map(all.flatMap(([room, { quote }]) => (quote ? [[room, quote]] : [])));
-  for (const { room, text } of unsentOf(name)) if (referenceIn(text) && !quotes.has(room)) quotes.set(room, referenceIn(text));
+  for (const { room, text } of unsentOf(name)) {
+    const quote = referenceIn(text);
+    if (quote && !quotes.has(room)) quotes.set(room, quote);
+  }
   const luggage = await encrypt({ drafts: [...drafts], quotes: [...quotes], last: ofUser(name).last }, key);
   // Only one code works. If another tab has already left with the drafts, its login counts for this tab, too.
   const hash = ofUser(name).token === token ? `#arrive=${code}:${luggage}` : "";
