@@ -60,7 +60,8 @@ fn a_terminal_and_irc_edit_react_and_reply_to_each_other_while_a_server_dies() {
     plain.wait_for("took back 👍 from jose-muller: lunch at noon?");
     let history = plain.ask("CHATHISTORY LATEST #lobby * 10");
     let at = history.iter().position(|line| line.ends_with(" PRIVMSG #lobby :yes")).unwrap();
-    assert!(history[at + 1].contains("ACTION reacted 🎉 to bob: yes"), "{history:?}");
+    assert!(history[at + 1].ends_with("[replies to] jose-muller: lunch at noon?"), "{history:?}");
+    assert!(history[at + 2].contains("ACTION reacted 🎉 to bob: yes"), "{history:?}");
 }
 
 #[test]
