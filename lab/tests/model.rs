@@ -157,7 +157,7 @@ mod simulated {
             ("UnknownSender", "newcomer_writes_during_a_cut", "✗ unknown sender"),
             ("SamePast", "both_branches_change_a_room", "✗ a site still waits"),
             ("DroppedRemoval", "sites_late_removals_dropped", "✗ Uninvite is refused"),
-            ("EarlyGrant", "home_orders_a_deletion_and_an_invitation", "shows too much"),
+            ("EarlyGrant", "invitation_follows_a_deletion", "shows too much"),
             ("EmptyParcel", "person_moves_with_what_is_saved", "shows too little"),
         ] {
             story_shows(story, fault, words);
