@@ -146,7 +146,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
 }
 
 /// Makes `what` an invitation, as `--mail` implies.
-fn make_invitation(what: &mut AccountCommand) -> Result<(), StartError> {
+fn make_invitation(what: &mut AccountCommand<AddOptions>) -> Result<(), StartError> {
     let (AccountCommand::Passwd { invite, .. }
     | AccountCommand::Add {
         invite, options: AddOptions { bot: false, webhook: None, .. }, ..
