@@ -46,23 +46,24 @@ pub(crate) struct Jump {
     pub(crate) former_ms: u64,
     /// The running time since the jump.
     pub(crate) waited_ms: u64,
-    /// The other former times of the jumps that were merged into this one. The clock may return to one of them.
+    /// The indexes and former times of the other jumps that were merged into this one. The clock may return to one of these times.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    merged_ms: Vec<u64>,
+    merged: Vec<(Index, u64)>,
 }
 
 impl Jump {
     /// Makes this jump begin with the `earlier` one.
     fn merge(&mut self, earlier: Self) {
-        self.merged_ms.push(earlier.former_ms.max(self.former_ms));
-        self.merged_ms.extend(earlier.merged_ms);
-        self.merged_ms.truncate(MERGED_MAX);
+        self.merged.push((self.index, earlier.former_ms.max(self.former_ms)));
+        self.merged.extend(earlier.merged);
+        self.merged.truncate(MERGED_MAX);
         (self.index, self.former_ms) = (earlier.index, earlier.former_ms.min(self.former_ms));
     }
 
-    /// Whether a clock that this jump has left would show `now_ms`.
-    fn has_left(&self, now_ms: u64) -> bool {
-        self.merged_ms.iter().chain([&self.former_ms]).any(|ms| !is_jump(*ms, now_ms))
+    /// The index at which this jump has left a clock that would show `now_ms`. The return to that clock says nothing about earlier times.
+    fn left_at(&self, now_ms: u64) -> Option<Index> {
+        let all = self.merged.iter().copied().chain([(self.index, self.former_ms)]);
+        all.filter(|(_, former_ms)| !is_jump(*former_ms, now_ms)).map(|(index, _)| index).min()
     }
 }
 
@@ -85,15 +86,16 @@ impl JumpList {
     fn advance(&mut self, step: TimeStep) -> Option<Index> {
         let TimeStep { before_ms, now, jumped_at, is_confirmation } = step;
         if let Some(server) = jumped_at {
-            let (server, merged_ms) = (server.into(), Vec::new());
+            let (server, merged) = (server.into(), Vec::new());
             let jump =
-                Jump { index: now.index, server, former_ms: before_ms, waited_ms: 0, merged_ms };
+                Jump { index: now.index, server, former_ms: before_ms, waited_ms: 0, merged };
             return self.add(jump, now.ms);
         }
         let passed_ms =
             Some(now.ms.saturating_sub(before_ms)).filter(|ms| *ms <= JUMP_MS).unwrap_or(0);
         for jump in &mut self.0 {
-            for ms in jump.merged_ms.iter_mut().chain([&mut jump.former_ms, &mut jump.waited_ms]) {
+            let merged_ms = jump.merged.iter_mut().map(|(_, former_ms)| former_ms);
+            for ms in merged_ms.chain([&mut jump.former_ms, &mut jump.waited_ms]) {
                 *ms = ms.saturating_add(passed_ms);
             }
         }
@@ -115,8 +117,7 @@ impl JumpList {
             return Some(jump.index);
         }
         // The times in between are wrong if the clock has come back, but work still waits: the first clock may have been wrong, too.
-        let returned = self.0.iter().find(|earlier| earlier.has_left(now_ms));
-        let first = returned.map(|earlier| earlier.index);
+        let first = self.0.iter().find_map(|earlier| earlier.left_at(now_ms));
         self.0.push(jump);
         first
     }
@@ -298,7 +299,16 @@ mod tests {
         log.jump(-YEAR_MS.cast_signed());
         assert_eq!(log.jump((YEAR_MS + HOUR_MS).cast_signed()), None);
         log.run(HOUR_MS);
-        assert_eq!(log.jump(-HOUR_MS.cast_signed()), Some(1));
+        assert_eq!(log.jump(-HOUR_MS.cast_signed()), Some(2));
+    }
+
+    #[test]
+    fn the_return_to_a_clock_refutes_no_time_before_that_clock() {
+        let mut log = Log::new();
+        log.jump((30 * LONG_WAIT_MS).cast_signed());
+        log.jump(-(5 * LONG_WAIT_MS).cast_signed());
+        log.jump(-YEAR_MS.cast_signed());
+        assert_eq!(log.jump(YEAR_MS.cast_signed()), Some(3));
     }
 
     #[test]
