@@ -64,8 +64,6 @@ pub(crate) enum QueryFault {
     Filter(&'static str),
 }
 
-const NO_EXCLUSION: QueryFault = QueryFault::Filter("a minus sign cannot exclude anything");
-
 /// What a user searches for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Query {
@@ -131,9 +129,6 @@ impl Query {
             let key =
                 part.rsplit(char::is_whitespace).next().unwrap_or_default().to_ascii_lowercase();
             let is_name = ["from:", "from:@", "@", "in:", "in:#", "in:@", "#"].contains(&&*key);
-            if is_strict && key == "-" && !quoted.is_empty() {
-                return Err(NO_EXCLUSION);
-            }
             let term = key + &quoted.to_ascii_lowercase();
             if !is_name || query.add_filter(&term, user, zone, ids_of).is_none() {
                 fault_of_filter(&term).filter(|_| is_strict && is_name).map_or(Ok(()), Err)?;
@@ -279,17 +274,14 @@ fn names_no_room(term: &str, ids_of: Resolver) -> bool {
     })
 }
 
-/// Why `term` is no valid filter, if it has the key of one, or is meant to exclude a word.
+/// Why `term` is no valid filter, if it has the key of one.
 fn fault_of_filter(term: &str) -> Option<QueryFault> {
-    if term.strip_prefix('-').is_some_and(|word| word.starts_with(char::is_alphabetic)) {
-        return Some(NO_EXCLUSION);
-    }
     Some(QueryFault::Filter(match &*term.split_once(':')?.0.to_ascii_lowercase() {
         "from" => "nobody has the name after from:",
         "in" => "no room or person has the name after in:",
         "has" => "has: takes file or link",
         "after" | "before" => "after: and before: take a date such as 2026-01-31",
-        "on" | "during" | "is" | "to" | "with" => {
+        "-from" | "-in" | "-has" | "on" | "during" | "is" | "to" | "with" => {
             "the only filters are from:, in:, has:, after: and before:"
         }
         _ => return None,
@@ -437,8 +429,6 @@ mod tests {
             "has:pdf",
             "in:loby",
             "-from:bob",
-            "flyer -stand",
-            "flyer -\"trade fair\"",
             "on:2026-12-30",
             "from:Zoë",
             "in:\"No Room\"",
