@@ -4,8 +4,6 @@
 //        ▲                           └──▶ news.js ──▶ news_view.js (notices, notifications, the timeline)
 //        └── state.js ◀── navigation.js, messaging.js (what the user does)
 
-// First, because it begins to connect.
-import * as _dial from "./session/dial.js";
 import { forgetHome, home } from "./model/home.js";
 import { showTitle } from "./shell/attention.js";
 import { after } from "./session/clock.js";

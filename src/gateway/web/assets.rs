@@ -33,7 +33,7 @@ struct Served {
 #[derive(Debug)]
 pub(super) struct File {
     /// The path of its URL. A file directly below `/` is a template: it names its files with the version, and gets `$FACTS`, `$VERSION`,
-    /// `$RELEASE` and the `$FILES` of the chat filled in.
+    /// `$RELEASE`, the `$LANGUAGES` and the `$FILES` of the chat filled in.
     path: String,
     bytes: Cow<'static, [u8]>,
     /// Computed when first asked for. A template has one for each [`Facts::number`]. Other files use only the first.
@@ -102,6 +102,10 @@ impl Served {
             .filter(|path| path.starts_with("/chat/bundle.") || !is_part(path))
             .map(|path| format!("{version}{path}"))
             .collect();
+        let languages = (contents.keys())
+            .filter_map(|path| path.strip_prefix("/languages/")?.strip_suffix(".json"))
+            .collect::<Vec<&str>>()
+            .join(" ");
         let files = contents.into_iter().map(|(path, bytes)| {
             let mut file = File { path, bytes, gzipped: Default::default() };
             if file.is_template() {
@@ -110,6 +114,7 @@ impl Served {
                     .replace("\"/cluster/", &format!("\"{version}/cluster/"))
                     .replace("$VERSION", &version)
                     .replace("$RELEASE", RELEASE)
+                    .replace("$LANGUAGES", &languages)
                     .replace("$FILES", &of_chat.join(" "));
                 file.bytes = text.into_bytes().into();
             }
@@ -175,6 +180,7 @@ impl File {
             Some((_, "js")) => "text/javascript; charset=utf-8",
             Some((_, "css")) => "text/css; charset=utf-8",
             Some((_, "txt")) => "text/plain; charset=utf-8",
+            Some((_, "json")) => "application/json",
             Some((_, "png")) => "image/png",
             Some((_, "svg")) => "image/svg+xml",
             Some((_, "webmanifest")) => "application/manifest+json",

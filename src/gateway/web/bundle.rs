@@ -6,11 +6,11 @@
 
 const BEGINNING: &str = "\"use strict\";\nconst $made = {};\nconst $use = (path) => ($made[path] ??= $makers[path]());\nconst $makers = {\n";
 
-/// The script that runs `main.js` of `modules`, which are file names with their texts.
+/// The script that runs `start.js` of `modules`, which are file names with their texts.
 pub(super) fn bundle<'a>(modules: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let makers =
         modules.map(|(name, text)| format!("\"{name}\"() {{\n{}}},\n", body_of(name, text)));
-    [BEGINNING, &makers.collect::<String>(), "};\n$use(\"main.js\");\n"].concat()
+    [BEGINNING, &makers.collect::<String>(), "};\n$use(\"start.js\");\n"].concat()
 }
 
 /// The body of the function for the module `name` with this `text`.

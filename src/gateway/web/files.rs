@@ -10,8 +10,8 @@ use rust_embed::Embed;
 /// Names a folder from which a debug build reads a page each time that it is opened, so that a change needs no compiler.
 const FOLDER_VARIABLE: &str = "ROUNDTABLE_PAGE_FOLDER";
 
-/// The folders of `web/` that hold a page. `build.rs` watches the same folders.
-const PAGES: [&str; 3] = ["certificate", "chat", "cluster"];
+/// The folders of `web/` that hold a page or the pages' translations. `build.rs` watches the same folders.
+const PAGES: [&str; 4] = ["certificate", "chat", "cluster", "languages"];
 
 #[derive(Embed)]
 #[folder = "web/certificate"]
@@ -27,6 +27,11 @@ struct Chat;
 #[folder = "web/cluster"]
 #[prefix = "cluster/"]
 struct Cluster;
+
+#[derive(Embed)]
+#[folder = "web/languages"]
+#[prefix = "languages/"]
+struct Languages;
 
 /// Contents by name, such as `chat/main.js`.
 pub(super) type Contents = BTreeMap<String, Cow<'static, [u8]>>;
@@ -47,7 +52,8 @@ fn compiled() -> Contents {
         let visible = Page::iter().filter(|name| !name.contains("/."));
         visible.filter_map(|name| Some((name.to_string(), Page::get(&name)?.data)))
     }
-    files_of::<Certificate>().chain(files_of::<Chat>()).chain(files_of::<Cluster>()).collect()
+    let pages = files_of::<Certificate>().chain(files_of::<Chat>()).chain(files_of::<Cluster>());
+    pages.chain(files_of::<Languages>()).collect()
 }
 
 /// `folder` is like `web/`, or like `web/chat/`. In the second case, the other pages are the compiled ones.

@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""Lists the missing and the unused texts of each language in web/languages/, and checks placeholders and plural forms.
+
+    scripts/texts.py [LANGUAGE...]           list and check; a missing or unused text is no error
+    scripts/texts.py --update [LANGUAGE...]  also rewrite en.json from the code, and remove unused texts
+    scripts/texts.py --where                 print each text with the files that use it
+    scripts/texts.py --pseudo FILE           write a made-up language that marks and lengthens every text
+
+The files are i18next's JSON, version 4. Node supplies CLDR's plural forms.
+"""
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from html.parser import HTMLParser
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+LANGUAGES = ROOT / "web/languages"
+LITERAL = r'"(?:[^"\\]|\\.)*"|\'(?:[^\'\\]|\\.)*\''
+SCRIPT_CALL = re.compile(rf"(?<![\w.$])(t|tc|tn|tParts|tnParts)\((?!\?)\s*({LITERAL})?(?:\s*,\s*({LITERAL}))?\s*(.)")
+SCRIPT_COMMENT = re.compile(r"^\s*(//|/?\*).*", re.MULTILINE)
+PLACEHOLDER = re.compile(r"\{\{(\w+)\}\}")
+PLURAL_FORMS = ["zero", "one", "two", "few", "many", "other"]
+ACCENTED = str.maketrans("aceinosuyACEINOSUY", "áçéíñóšúýÁÇÉÍÑÓŠÚÝ")
+
+
+@dataclass(frozen=True)
+class Text:
+    """An English text. `singular` is set if the text depends on a count."""
+
+    key: str
+    english: str
+    singular: str | None = None
+
+    def entries(self, plural_forms: list[str]) -> dict[str, str]:
+        """The keys that a language with these plural forms needs, each with its English."""
+        if self.singular is None:
+            return {self.key: self.english}
+        return {f"{self.key}_{form}": self.singular if form == "one" else self.english for form in plural_forms}
+
+
+class HtmlTexts(HTMLParser):
+    """Finds the texts that shell/language_loader.js translates."""
+
+    VOID = ("input", "link", "meta", "br", "img", "hr")
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.texts: list[Text] = []
+        self.is_translated = [True]
+
+    def add(self, text: str) -> None:
+        if self.is_translated[-1] and re.search("[A-Za-z]", text):
+            self.texts.append(Text(text.strip(), text.strip()))
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        self.is_translated.append(self.is_translated[-1] and tag not in ("head", "noscript") and ("translate", "no") not in attrs)
+        for name, value in attrs:
+            if name in ("aria-label", "placeholder", "title", "alt"):
+                self.add(value or "")
+        if tag in self.VOID:
+            self.is_translated.pop()
+
+    def handle_endtag(self, tag: str) -> None:
+        if tag not in self.VOID:
+            self.is_translated.pop()
+
+    def handle_data(self, data: str) -> None:
+        self.add(data)
+
+
+def texts_of_html(path: Path) -> list[Text]:
+    parser = HtmlTexts()
+    parser.feed(path.read_text())
+    return parser.texts
+
+
+def unquoted(literal: str) -> str:
+    if literal.startswith("'"):
+        literal = '"' + literal[1:-1].replace("\\'", "'").replace('"', '\\"') + '"'
+    return str(json.loads(literal))
+
+
+def texts_of_script(path: Path) -> Iterator[Text]:
+    for function, first, second, following in SCRIPT_CALL.findall(SCRIPT_COMMENT.sub("", path.read_text())):
+        takes_two = function in ("tc", "tn", "tnParts")
+        if not first or (takes_two and not second) or following not in ",)":
+            sys.exit(f"{path.relative_to(ROOT)}: {function}({first}…) needs its English as whole string literals")
+        if function == "tc":
+            yield Text(f"{unquoted(second)}_{unquoted(first)}", unquoted(second))
+        elif takes_two:
+            yield Text(unquoted(second), unquoted(second), unquoted(first))
+        else:
+            yield Text(unquoted(first), unquoted(first))
+
+
+def texts_of_code() -> dict[Text, list[Path]]:
+    """Each text, with the files that use it."""
+    page = ROOT / "web/chat"
+    sources = [(page / "index.html", texts_of_html(page / "index.html"))]
+    sources += [(path, list(texts_of_script(path))) for path in sorted(page.rglob("*.js"))]
+    places: dict[Text, list[Path]] = {}
+    for path, texts in sources:
+        for text in dict.fromkeys(texts):
+            places.setdefault(text, []).append(path.relative_to(ROOT))
+    return places
+
+
+def entries_of(texts: list[Text], plural_forms: list[str]) -> dict[str, str]:
+    return {key: english for text in texts for key, english in text.entries(plural_forms).items()}
+
+
+def plural_forms_of(tag: str) -> list[str]:
+    script = "new Intl.PluralRules(process.argv[1]).resolvedOptions().pluralCategories.join(' ')"
+    forms = subprocess.run(["node", "--print", script, tag], check=True, capture_output=True, text=True).stdout.split()
+    return [form for form in PLURAL_FORMS if form in forms]
+
+
+def faults_of(text: Text, plural_forms: list[str], translations: dict[str, str]) -> Iterator[str]:
+    """A form other than `other` may spell out its count, as in "one reply"."""
+    keys = list(text.entries(plural_forms))
+    translated = [key for key in keys if translations.get(key)]
+    if translated and translated != keys:
+        yield f"needs the plural forms {', '.join(plural_forms)}: {text.key}"
+    for key in translated:
+        needed, used = set(PLACEHOLDER.findall(text.english)), set(PLACEHOLDER.findall(translations[key]))
+        optional = set() if text.singular is None or (key.endswith("_other") and "count" in needed) else {"count"}
+        if needed - optional != used - optional or "{{" in PLACEHOLDER.sub("", translations[key]):
+            yield f"needs the placeholders {sorted(needed)}: {key}"
+
+
+def write(path: Path, entries: dict[str, str]) -> None:
+    path.write_text(json.dumps(entries, ensure_ascii=False, indent=2) + "\n")
+
+
+def check_language(path: Path, texts: list[Text], update: bool) -> bool:
+    """Prints what the language lacks, and returns whether its translations are well-formed."""
+    plural_forms = plural_forms_of(path.stem)
+    needed = entries_of(texts, plural_forms)
+    translations: dict[str, str] = json.loads(path.read_text(encoding="utf-8-sig"))
+    if update:
+        translations = {key: translations[key] for key in needed if key in translations}
+        write(path, translations)
+    missing = [key for key in needed if not translations.get(key)]
+    unused = [key for key in translations if key not in needed]
+    faults = [fault for text in texts for fault in faults_of(text, plural_forms, translations)]
+    for line in [f"missing: {key}" for key in missing] + [f"unused: {key}" for key in unused] + faults:
+        print(f"{path.stem}: {line}")
+    print(f"{path.stem}: {len(needed) - len(missing)} of {len(needed)} translated, {len(unused)} unused, {len(faults)} wrong")
+    return not faults
+
+
+def made_up(english: str) -> str:
+    """`english` with accents, two fifths longer, and in brackets."""
+    parts = [f"{{{{{part}}}}}" if index % 2 else part.translate(ACCENTED) for index, part in enumerate(PLACEHOLDER.split(english))]
+    length = round(len(PLACEHOLDER.sub("", english)) * 0.4)
+    return "⟦" + "".join(parts) + ("··· ··" + "··· ··" * length)[:length].rstrip() + "⟧"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("languages", nargs="*")
+    parser.add_argument("--update", action="store_true")
+    parser.add_argument("--where", action="store_true")
+    parser.add_argument("--pseudo", type=Path)
+    arguments = parser.parse_args()
+    places = texts_of_code()
+    texts, english_file = list(places), LANGUAGES / "en.json"
+    english = entries_of(texts, ["one", "other"])
+    if arguments.where:
+        for text, paths in places.items():
+            print(f"{text.key}\t{' '.join(map(str, paths))}")
+        return 0
+    if arguments.pseudo:
+        write(arguments.pseudo, {key: made_up(text) for key, text in english.items()})
+        return 0
+    if arguments.update and not arguments.languages:
+        write(english_file, english)
+    paths = [LANGUAGES / f"{tag}.json" for tag in arguments.languages] or sorted(set(LANGUAGES.glob("*.json")) - {english_file})
+    results = [check_language(path, texts, arguments.update) for path in paths]
+    if not arguments.languages and json.loads(english_file.read_text()) != english:
+        print("en.json differs from the texts in the code: run scripts/texts.py --update")
+        return 1
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

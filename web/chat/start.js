@@ -1,0 +1,7 @@
+// Loads the language, and then the chat. So every other script can translate its texts as it loads.
+
+// First, because it begins to connect.
+import * as _dial from "./session/dial.js";
+import { loadLanguage } from "./shell/language_loader.js";
+
+loadLanguage().then(async () => await import("./main.js"));

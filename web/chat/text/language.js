@@ -1,0 +1,79 @@
+// Translates the texts of the page. A text's key is its English wording, and web/languages/ has one file of translations for each language.
+//
+// scripts/texts.py finds the texts in the calls of `t`, `tc`, `tn`, `tParts` and `tnParts`. So these take their English as string literals.
+// The language is set before the other scripts load, and does not change until the page is reloaded.
+
+/** @typedef {Record<string, string | number>} Values */
+/** @typedef {Record<string, string | number | Node>} ValuesWithNodes */
+
+export const ENGLISH = "en";
+const PLACEHOLDER = /\{\{(\w+)\}\}/;
+const RIGHT_TO_LEFT_SCRIPTS = ["Adlm", "Arab", "Hebr", "Nkoo", "Rohg", "Syrc", "Thaa"];
+
+/**
+ * `locale` is the regional variant for dates and numbers; without one, the browser's own applies.
+ * @type {{tag: string, locale?: string, isRightToLeft: boolean}}
+ */
+export const language = { tag: ENGLISH, locale: undefined, isRightToLeft: false };
+
+/** @type {Map<string, string>} */
+let translations = new Map();
+/** @type {Intl.PluralRules | undefined} */
+let pluralRules;
+/** @type {Intl.NumberFormat | undefined} */
+let numberFormat;
+
+/** @param {string} tag @param {string | undefined} locale @param {Record<string, string>} texts the content of the language's file */
+export function useLanguage(tag, locale, texts) {
+  const isRightToLeft = tag !== ENGLISH && RIGHT_TO_LEFT_SCRIPTS.includes(new Intl.Locale(tag).maximize().script);
+  Object.assign(language, { tag, locale, isRightToLeft });
+  translations = new Map(Object.entries(texts));
+  pluralRules = numberFormat = undefined;
+}
+
+/** The translation with this key, if the language has one. Weblate stores an untranslated text as an empty one. @param {string} key */
+export const translationOf = (key) => translations.get(key) || undefined;
+
+/** @param {number} number */
+export function formatNumber(number) {
+  numberFormat ??= new Intl.NumberFormat(language.locale ?? language.tag, { useGrouping: "min2" });
+  return numberFormat.format(number);
+}
+
+/** "a, b, and c", or "a, b, or c". @param {string[]} items @param {Intl.ListFormatType} [type] */
+export const formatList = (items, type = "conjunction") => new Intl.ListFormat(language.tag, { type }).format(items.map(shownValue));
+
+/** In a right-to-left sentence, a value keeps its own direction. @template Value @param {Value} value @returns {Value | string} */
+function shownValue(value) {
+  if (typeof value === "number") return formatNumber(value);
+  return typeof value === "string" && value !== "" && language.isRightToLeft ? `\u2068${value}\u2069` : value;
+}
+
+/** `template` with its placeholders replaced. A value is never searched for placeholders. @param {string} template @param {ValuesWithNodes} values */
+export function fill(template, values) {
+  const parts = template.split(PLACEHOLDER).map((part, index) => (index % 2 === 0 ? part : shownValue(values[part] ?? "")));
+  return /** @type {(string | Node)[]} */ (parts.filter((part) => part !== ""));
+}
+
+/** @param {string} one @param {string} other @param {number} count */
+function pluralTemplate(one, other, count) {
+  const english = count === 1 ? one : other;
+  if (translations.size === 0) return english;
+  pluralRules ??= new Intl.PluralRules(language.tag);
+  return translationOf(`${other}_${pluralRules.select(count)}`) ?? english;
+}
+
+/** As `t`, for a sentence around elements, such as a link. @param {string} english @param {ValuesWithNodes} values */
+export const tParts = (english, values) => fill(translationOf(english) ?? english, values);
+
+/** As `tn`, for a sentence around elements. @param {string} one @param {string} other @param {ValuesWithNodes & {count: number}} values */
+export const tnParts = (one, other, values) => fill(pluralTemplate(one, other, values.count), values);
+
+/** A whole sentence or label, in which `{{name}}` stands for `values.name`. @param {string} english @param {Values} [values] */
+export const t = (english, values = {}) => fill(translationOf(english) ?? english, values).join("");
+
+/** As `t`, for a label with several meanings, such as "Archive". @param {string} context @param {string} english @param {Values} [values] */
+export const tc = (context, english, values = {}) => fill(translationOf(`${english}_${context}`) ?? english, values).join("");
+
+/** A text that depends on `values.count`, by its two English forms. @param {string} one @param {string} other @param {Values & {count: number}} values */
+export const tn = (one, other, values) => fill(pluralTemplate(one, other, values.count), values).join("");
