@@ -8,6 +8,9 @@
 
 export const ENGLISH = "en";
 const PLACEHOLDER = /\{\{(\w+)\}\}/;
+// A reason may be a whole sentence. Then it needs no second full stop from the sentence that ends with it.
+const STOP_AFTER_REASON = /(?<=\{\{reason\}\})[.。]/;
+const ENDS_SENTENCE = /\p{Sentence_Terminal}$/u;
 const RIGHT_TO_LEFT_SCRIPTS = ["Adlm", "Arab", "Hebr", "Nkoo", "Rohg", "Syrc", "Thaa"];
 
 /**
@@ -40,6 +43,16 @@ export function formatNumber(number) {
   return numberFormat.format(number);
 }
 
+/** "5 minutes", or with "short", "5 min". @param {number} number @param {string} unit @param {"long" | "short" | "narrow"} [unitDisplay] */
+export const formatUnit = (number, unit, unitDisplay = "long") =>
+  new Intl.NumberFormat(language.locale ?? language.tag, { style: "unit", unit, unitDisplay, useGrouping: "min2" }).format(number);
+
+/** An English reason with a capital and a full stop. A translated one is a sentence already. @param {string} reason */
+export function asSentence(reason) {
+  const isEnglish = language.tag === ENGLISH || /^[ -~]*[\w)]$/.test(reason);
+  return isEnglish ? reason.replace(/^./, (first) => first.toUpperCase()).replace(/[^.?!]$/, "$&.") : reason;
+}
+
 /** "a, b, and c", or "a, b, or c". @param {string[]} items @param {Intl.ListFormatType} [type] */
 export const formatList = (items, type = "conjunction") => new Intl.ListFormat(language.tag, { type }).format(items.map(shownValue));
 
@@ -51,7 +64,8 @@ function shownValue(value) {
 
 /** `template` with its placeholders replaced. A value is never searched for placeholders. @param {string} template @param {ValuesWithNodes} values */
 export function fill(template, values) {
-  const parts = template.split(PLACEHOLDER).map((part, index) => (index % 2 === 0 ? part : shownValue(values[part] ?? "")));
+  const hasStop = ENDS_SENTENCE.test(String(values.reason));
+  const parts = (hasStop ? template.replace(STOP_AFTER_REASON, "") : template).split(PLACEHOLDER).map((part, index) => (index % 2 === 0 ? part : shownValue(values[part] ?? "")));
   return /** @type {(string | Node)[]} */ (parts.filter((part) => part !== ""));
 }
 

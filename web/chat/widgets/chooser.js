@@ -5,6 +5,7 @@ import { $, element, place, walk, write } from "./dom.js";
 import { faceOf } from "./faces.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 
 // More are found by typing.
@@ -62,9 +63,9 @@ export function drawChooser() {
   place($("chooser-list"), nodes);
   $("chooser-empty").hidden = nodes.length > 0 || Boolean(inviteNew);
   $("chooser-new").hidden = !inviteNew;
-  write("chooser-new-text", typed() ? `Invite ${isolated(typed())} to the team` : "Invite somebody new to the team");
+  write("chooser-new-text", typed() ? t("Invite {{name}} to the team", { name: isolated(typed()) }) : t("Invite somebody new to the team"));
   const label = verb([...ticked]);
-  Object.assign($("chooser-go"), { textContent: label || "Choose people", disabled: !label || question.isBusy === true, hidden: Boolean(inviteNew) && !label && nodes.length === 0 });
+  Object.assign($("chooser-go"), { textContent: label || t("Choose people"), disabled: !label || question.isBusy === true, hidden: Boolean(inviteNew) && !label && nodes.length === 0 });
 }
 
 async function submit(event) {
@@ -77,7 +78,7 @@ async function submit(event) {
     await asked.use([...ticked]);
     if (asked === question) $("chooser").close();
   } catch ({ reason }) {
-    $("chooser-error").textContent = `That did not work: ${reason}.`;
+    $("chooser-error").textContent = t("That did not work: {{reason}}.", { reason });
   }
   asked.isBusy = false;
   drawChooser();

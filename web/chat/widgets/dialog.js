@@ -2,6 +2,7 @@
 
 import { element, walk } from "./dom.js";
 import { closeLayer, dismiss, openLayer } from "./layers.js";
+import { asSentence, language, t } from "../text/language.js";
 
 /**
  * @typedef {(type: string, content?: object, room?: string) => Promise<object>} Ask A request to the servers. Rejects with {code, reason}.
@@ -16,7 +17,7 @@ export const unsaved = new WeakSet();
 /** Asks before text that was typed in `node` is lost. @param {Element} node @returns {Promise<boolean> | undefined} */
 function mayDiscard(node) {
   const hasText = [...node.querySelectorAll(WORTH_KEEPING)].some((field) => unsaved.has(field) && field.value.trim() !== "" && !field.form.querySelector("[aria-disabled]"));
-  return hasText ? confirmed("Discard what you have typed?", "Discard", "Keep editing") : undefined;
+  return hasText ? confirmed(t("Discard what you have typed?"), t("Discard"), t("Keep editing")) : undefined;
 }
 
 // A dialog of index.html may be open again by the time of this event.
@@ -72,7 +73,7 @@ export const button = (text, onclick, className = "plain") => element("button", 
  * @param {Child[]} [parts] What is shown in the place of the plain question.
  * @returns {Promise<boolean>}
  */
-export function confirmed(question, verb, refusal = "Cancel", style = "danger", parts = [element("p", {}, question)]) {
+export function confirmed(question, verb, refusal = t("Cancel"), style = "danger", parts = [element("p", {}, question)]) {
   const answers = element("div", { className: "buttons" }, button(refusal, () => dialog.close()), button(verb, () => dialog.close("yes"), style));
   const dialog = openDialog("question", question, element("div", {}, ...parts, answers));
   dialog.role = "alertdialog";
@@ -80,18 +81,18 @@ export function confirmed(question, verb, refusal = "Cancel", style = "danger", 
 }
 
 /** @type {(error: {reason?: string, message?: string}) => string} A refusal of the servers, or an Error, as a sentence. */
-const inWords = ({ reason, message }) => (reason ?? message).replace(/^./, (first) => first.toUpperCase()).replace(/[^.?!]$/, "$&.");
+const inWords = ({ reason, message }) => asSentence(reason ?? message);
 
 /** A dialog with a title, which shows one view after the other. */
 export class Sheet {
   #title = element("h2", { tabIndex: -1, dir: "auto" });
-  #back = element("button", { type: "button", className: "icon", title: "Back", aria: { label: "Back" } }, "←");
+  #back = element("button", { type: "button", className: "icon", title: t("Back"), aria: { label: t("Back") } }, language.isRightToLeft ? "→" : "←");
   #body = element("div", { className: "view" });
   #views = 0;
 
   /** @param {string} label */
   constructor(label) {
-    const close = element("button", { type: "button", className: "icon", title: "Close", aria: { label: "Close" } }, "×");
+    const close = element("button", { type: "button", className: "icon", title: t("Close"), aria: { label: t("Close") } }, "×");
     this.dialog = openDialog("sheet", label, element("header", {}, this.#back, this.#title, close), this.#body);
     close.onclick = () => dismiss(this.dialog);
   }
@@ -109,13 +110,13 @@ export class Sheet {
     const mine = this.#views;
     this.#title.textContent = title;
     Object.assign(this.#back, { hidden: !back, onclick: () => back() });
-    this.#body.replaceChildren(hint("Loading…"));
+    this.#body.replaceChildren(hint(t("Loading…")));
     this.#title.focus();
     let children;
     try {
       children = await view();
     } catch (error) {
-      children = [element("p", { className: "error", role: "alert" }, inWords(error)), button("Try again", () => this.show(title, view, back))];
+      children = [element("p", { className: "error", role: "alert" }, inWords(error)), button(t("Try again"), () => this.show(title, view, back))];
     }
     if (mine !== this.#views) return;
     this.#body.replaceChildren(...children);
@@ -124,13 +125,13 @@ export class Sheet {
 }
 
 /** @type {(text: string) => Child[]} A browser would break a line after the hyphens of a flag such as --connect. */
-const withWholeFlags = (text) => text.split(/((?<= )--[a-z-]+)/).map((part, at) => (at % 2 ? element("span", { className: "flag" }, part) : part)).filter(Boolean);
+const withWholeFlags = (text) => text.split(/((?<= )--[a-z-]+)/).map((part, at) => (at % 2 ? element("span", { className: "flag", dir: "ltr" }, part) : part)).filter(Boolean);
 
 /** @type {(text: string) => HTMLElement} */
 export const hint = (text) => element("p", { className: "hint" }, ...withWholeFlags(text));
 
 /** @type {(text: string) => HTMLElement} A line for a terminal. One click selects all of it. */
-export const command = (text) => element("code", { className: "command" }, ...withWholeFlags(text));
+export const command = (text) => element("code", { className: "command", dir: "ltr" }, ...withWholeFlags(text));
 
 /** @type {(text: string, control: HTMLElement) => HTMLElement} */
 export const labelled = (text, control) => element("label", {}, element("span", {}, text), control);
@@ -170,11 +171,11 @@ export function form({ name, verb, className = "plain" }, children, work) {
 
 /** @type {(label: string, link: string) => HTMLFormElement} Shows a link that the user passes on. */
 export function copyForm(label, link) {
-  const field = element("input", { name: "link", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
-  return form({ name: "copy", verb: "Copy", className: "primary" }, [labelled(label, field)], async () => {
+  const field = element("input", { name: "link", dir: "ltr", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
+  return form({ name: "copy", verb: t("Copy"), className: "primary" }, [labelled(label, field)], async () => {
     field.select();
-    await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error("The browser refused. Copy the selected link yourself.")));
-    return "The link is copied.";
+    await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error(t("The browser refused. Copy the selected link yourself."))));
+    return t("The link is copied.");
   });
 }
 
@@ -197,10 +198,11 @@ export function openMenu(label, anchor, ...parts) {
 }
 
 /** Moves the open menu `dialog` to `box`, and lets the arrow keys choose in it. @param {HTMLDialogElement} dialog @param {DOMRect} box */
-export function placeMenu(dialog, { left, top, bottom }) {
+export function placeMenu(dialog, { left, right, top, bottom }) {
   dialog.style.removeProperty("--offset");
   const { offsetWidth: width, offsetHeight: height } = dialog;
-  dialog.style.setProperty("--left", `${Math.max(8, Math.min(left, innerWidth - width) - 8)}px`);
+  const fromStart = Math.max(8, Math.min(language.isRightToLeft ? innerWidth - right : left, innerWidth - width) - 8);
+  dialog.style.setProperty("--left", `${language.isRightToLeft ? innerWidth - width - fromStart : fromStart}px`);
   // Answers of the servers can make an open menu grow. It grows away from `box`, and no further than the edge of the window.
   const isBelow = bottom + height + 12 < innerHeight;
   dialog.classList.toggle("above", !isBelow);

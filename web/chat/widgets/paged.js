@@ -3,6 +3,7 @@
 import { button, hint } from "./dialog.js";
 import { element } from "./dom.js";
 import { faceOf } from "./faces.js";
+import { t } from "../text/language.js";
 
 /**
  * Resolves when the first page is there.
@@ -11,7 +12,7 @@ import { faceOf } from "./faces.js";
  * @param {HTMLInputElement} [field] typing there begins anew
  */
 export async function paged(empty, pageOf, field) {
-  const [list, state, more] = [element("ul", { className: "rows" }), Object.assign(hint(""), { role: "status" }), button("Show more", () => {})];
+  const [list, state, more] = [element("ul", { className: "rows" }), Object.assign(hint(""), { role: "status" }), button(t("Show more"), () => {})];
   let latest = 0;
   /** @param {unknown} [after] */
   const load = async (after) => {
@@ -24,7 +25,7 @@ export async function paged(empty, pageOf, field) {
     list.ariaBusy = null;
     if (!after) list.replaceChildren();
     for (const row of rows) list.append(element("li", {}, row));
-    state.textContent = reason ? `The list cannot be shown: ${reason}.` : list.firstChild ? "" : empty;
+    state.textContent = reason ? t("The list cannot be shown: {{reason}}.", { reason }) : list.firstChild ? "" : empty;
     Object.assign(more, { hidden: !next, onclick: () => load(next) });
   };
   field?.addEventListener("input", () => load());

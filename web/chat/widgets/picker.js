@@ -4,13 +4,17 @@ import { openDialog } from "./dialog.js";
 import { element, isComposing } from "./dom.js";
 import { pictureOf } from "./own_emoji.js";
 import { allEmoji, chooseSkinTone, findEmoji, noteEmoji, ownEmoji, recentEmoji, skinTone, toned } from "../text/emoji.js";
+import { language, t, tc, tn } from "../text/language.js";
 
 // In the order of the table.
-const GROUPS = Object.entries({
-  Smileys: "😀", People: "👋", "Animals and nature": "🌿", "Food and drink": "🍎", "Travel and places": "🚲",
-  Activities: "⚽", Objects: "💡", Symbols: "🔣", Flags: "🏁", "Your team": "⭐",
-});
-const TONES = Object.entries({ "No skin tone": "", Light: "🏻", "Medium-light": "🏼", Medium: "🏽", "Medium-dark": "🏾", Dark: "🏿" });
+const GROUPS = [
+  [t("Smileys"), "😀"], [tc("emoji", "People"), "👋"], [t("Animals and nature"), "🌿"], [t("Food and drink"), "🍎"], [t("Travel and places"), "🚲"],
+  [t("Activities"), "⚽"], [t("Objects"), "💡"], [t("Symbols"), "🔣"], [t("Flags"), "🏁"], [t("Your team"), "⭐"],
+];
+const TONES = [
+  [t("No skin tone"), ""], [tc("skin tone", "Light"), "🏻"], [tc("skin tone", "Medium-light"), "🏼"],
+  [tc("skin tone", "Medium"), "🏽"], [tc("skin tone", "Medium-dark"), "🏾"], [tc("skin tone", "Dark"), "🏿"],
+];
 // As in parts.css.
 const COLUMNS = 8;
 const FOUND_MAX = 160;
@@ -44,21 +48,21 @@ class Picker {
   /** @type {import("../text/emoji.js").Emoji[] | undefined} */
   #all;
   #group = 0;
-  #field = element("input", { type: "search", placeholder: "Search emoji", autocomplete: "off", autocapitalize: "none", maxLength: 64 });
-  #groups = element("div", { className: "groups", role: "toolbar", aria: { label: "Groups" } });
+  #field = element("input", { type: "search", placeholder: t("Search emoji"), autocomplete: "off", autocapitalize: "none", maxLength: 64 });
+  #groups = element("div", { className: "groups", role: "toolbar", aria: { label: tc("emoji", "Groups") } });
   #grid = element("div", { className: "grid" });
   #says = element("p", { role: "status" });
   #pointed = element("p", { aria: { hidden: true } });
 
   constructor() {
     const tones = TONES.map(([name, value]) => element("option", { value, selected: value === skinTone(), aria: { label: name } }, toned("✋", value)));
-    const tone = element("select", { title: "Skin tone", aria: { label: "Skin tone" } }, ...tones);
+    const tone = element("select", { title: t("Skin tone"), aria: { label: t("Skin tone") } }, ...tones);
     tone.onchange = () => {
       chooseSkinTone(tone.value);
       this.#draw();
     };
     this.#groups.append(...GROUPS.slice(0, ownEmoji().length > 0 ? undefined : -1).map(([name, icon], at) => this.#button(icon, name, () => this.#showGroup(at))));
-    this.#field.ariaLabel = "Search emoji";
+    this.#field.ariaLabel = t("Search emoji");
     this.#field.oninput = () => this.#draw();
     this.#grid.onpointerover = (event) => this.#point(event.target);
     this.#grid.addEventListener("focusin", (event) => this.#point(event.target));
@@ -66,7 +70,7 @@ class Picker {
     this.#draw();
     // On a phone, the keyboard would cover the emoji.
     if (matchMedia("(pointer: coarse)").matches) this.#grid.querySelector("button").autofocus = true;
-    this.dialog = openDialog("picker", "Pick an emoji", ...parts);
+    this.dialog = openDialog("picker", t("Pick an emoji"), ...parts);
     this.dialog.onkeydown = (event) => this.#onKey(event);
     // The picker can wait longer for a busy server than a message can.
     const again = (all) => (all.length > 0 ? all : allEmoji());
@@ -94,12 +98,12 @@ class Picker {
   #sections(query) {
     const all = [...ownEmoji(), ...(this.#all ?? [])];
     const inTone = (found) => found.map((one) => ({ ...one, emoji: toned(one.emoji) }));
-    if (query) return [["Results", inTone(findEmoji(all, query).slice(0, FOUND_MAX))]];
+    if (query) return [[t("Results"), inTone(findEmoji(all, query).slice(0, FOUND_MAX))]];
     const bare = (emoji) => emoji.replace(/\p{Emoji_Modifier}|\ufe0f/gu, "");
     const known = new Map(all.map((one) => [bare(one.emoji), one]));
     const recent = recentEmoji().map((emoji) => ({ name: emoji, codes: [], ...known.get(bare(emoji)), emoji }));
     const group = [GROUPS[this.#group][0], inTone(all.filter((one) => one.group === this.#group && isDrawn(one.emoji)))];
-    return this.#group === 0 ? [["Recently used", recent], group] : [group];
+    return this.#group === 0 ? [[t("Recently used"), recent], group] : [group];
   }
 
   #draw() {
@@ -118,9 +122,10 @@ class Picker {
     for (const [at, button] of [...this.#groups.children].entries()) button.ariaPressed = String(!query && at === this.#group);
     makeStop(this.#groups, this.#groups.children[this.#group]);
     this.#pointed.textContent = "";
-    if (!this.#all) this.#says.textContent = "Loading…";
-    else if (this.#all.length === 0) this.#says.textContent = "The server did not send the other emoji.";
-    else this.#says.textContent = query ? `${buttons.length || "No"} emoji found` : "";
+    if (!this.#all) this.#says.textContent = t("Loading…");
+    else if (this.#all.length === 0) this.#says.textContent = t("The server did not send the other emoji.");
+    else if (query && buttons.length === 0) this.#says.textContent = t("No emoji found");
+    else this.#says.textContent = query ? tn("{{count}} emoji found", "{{count}} emoji found", { count: buttons.length }) : "";
   }
 
   #choice({ emoji, name, codes: [code = ""] }) {
@@ -136,7 +141,8 @@ class Picker {
     const { key, target } = event;
     if (isComposing(event) || event.ctrlKey || event.metaKey || event.altKey) return;
     const first = this.#grid.querySelector("button");
-    const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -COLUMNS, ArrowDown: COLUMNS }[key];
+    const rightwards = language.isRightToLeft ? -1 : 1;
+    const step = { ArrowLeft: -rightwards, ArrowRight: rightwards, ArrowUp: -COLUMNS, ArrowDown: COLUMNS }[key];
     const parent = [this.#grid, this.#groups].find((one) => one.contains(target));
     if (target === this.#field && key === "Enter") first?.click();
     else if (key === "ArrowDown" && (target === this.#field || parent === this.#groups)) this.#move(this.#grid, first);

@@ -2,6 +2,7 @@
 
 import { element, isComposing } from "./dom.js";
 import { faceOf } from "./faces.js";
+import { language, t } from "../text/language.js";
 
 /**
  * @typedef {{text: string, label: string, note?: string, person?: string}} Item `text` is inserted. A `person` is shown with a face.
@@ -55,15 +56,15 @@ class Suggestions {
       const properties = { id: `suggestion-${at}`, role: "option", onclick: () => this.#choose(at) };
       return element("li", properties, person ? faceOf(person) : "", element("bdi", {}, label), " ", element("small", {}, note));
     });
-    const box = element("ul", { id: "suggestions", role: "listbox", aria: { label: "Suggestions" } }, ...options);
+    const box = element("ul", { id: "suggestions", role: "listbox", aria: { label: t("Suggestions") } }, ...options);
     // A tap must not take the focus, or a phone would hide its keyboard.
     box.onmousedown = (event) => event.preventDefault();
     (this.field.closest("dialog") ?? document.body).append(box);
-    const { left, top, bottom } = this.field.getBoundingClientRect();
+    const { left, right, top, bottom } = this.field.getBoundingClientRect();
     const isAbove = top > innerHeight - bottom;
     box.style.maxHeight = `${(isAbove ? top : innerHeight - bottom) - 16}px`;
     box.style.top = `${isAbove ? top - box.offsetHeight - 10 : bottom + 10}px`;
-    box.style.left = `${Math.max(8, Math.min(left, innerWidth - box.offsetWidth - 8))}px`;
+    box.style.left = `${Math.max(8, Math.min(language.isRightToLeft ? right - box.offsetWidth : left, innerWidth - box.offsetWidth - 8))}px`;
     this.field.setAttribute("aria-controls", box.id);
     this.#shown = { box, before: this.before, length, items, at: 0 };
     this.#select(0);
