@@ -10,7 +10,7 @@ SIXTH_RELEASE = 23a963bd
 SEVENTH_RELEASE = 2de7ab6d
 WITHOUT_ERASE = 2a139b9
 
-.PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks webhook-test webhook-memory-test api-test
+.PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
 .PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
 
 ##@ Before a release
@@ -72,6 +72,9 @@ random-user: build ## a seeded user clicks, types and goes back in the chat page
 page-looks: build ## save each state of the page in target/looks; PEOPLE=3000 is a large team, and AXE=axe.min.js checks accessibility
 	mkdir -p target/looks
 	SCREENSHOTS=target/looks PEOPLE=$(or $(PEOPLE),30) $(BROWSER_TEST) -k Looks
+
+language-looks: build ## save each dialog, list and notice in target/looks, with contact sheets; LANGUAGE=de SIZE=phone, or SIZE=desktop
+	LANGUAGE=$(if $(filter command line,$(origin LANGUAGE)),$(LANGUAGE)) SHOTS=target/looks/$(LANGUAGE)-$(SIZE) $(BROWSER_TEST) -k test_languages.Screenshots
 
 webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
 	$(UNITTEST) tests/webhooks

@@ -162,7 +162,7 @@
   const skipped = [];
   on("click", ({ target }) => {
     if (target.closest("#to-end") && !target.textContent.includes("↑")) skipped.push(openRoom());
-    if (target.closest(".question")?.textContent.includes("Mark them as read") && target.matches(".danger")) skipped.push("*");
+    if (target.closest(".question")?.textContent.includes(window.MARK_UNLISTED) && target.matches(".danger")) skipped.push("*");
     // It includes muted rooms, which the inbox does not list.
     if (target.closest("#side-action") && all("#side .part-rest").length === 0) skipped.push("muted");
   });

@@ -2,6 +2,7 @@
 It has two tabs, forwards messages, and goes offline.
 
 It never sets the focus. observer.js has most checks, and `Judge` checks the read markers. SEEDS=1-200 chooses the seeds; the odd ones use a desktop, and the even ones a phone.
+The desktop has the made-up language.
 """
 
 import json
@@ -21,12 +22,14 @@ from tests.harness.browser import (
     UP,
     Case,
 )
+from tests.harness.languages import MADE_UP, Language, preferring, serve_made_up_languages
 from tests.harness.servers import Client, until
 
 STEPS = 24
 # More than fit on a screen.
 BURST = 36
 TALK = "ann+bob"
+MARK_UNLISTED = "Some unread messages are not in this list. Mark them as read, too?"
 SHORTCUTS = {
     **{f"Ctrl+{letter}": CONTROL + letter + RELEASE for letter in "kfujb"},
     "Alt+Up": ALT + UP + RELEASE, "Up": UP, "Tab": TAB, "Shift+Tab": SHIFT + TAB + RELEASE,
@@ -223,6 +226,7 @@ class User:
 
 class RandomUser(Case):
     def setUp(self):
+        self.languages = serve_made_up_languages(self)
         self.servers = self.cluster(["127.0.0.1"], "--guests", "no")
         self.servers.add_user("ann", PASSWORD)
         self.servers.add_user("bob", PASSWORD, "--role", "admin")
@@ -230,18 +234,20 @@ class RandomUser(Case):
         self.bob.ask("TEAM", content={"kind": "meeting", "url": "https://meet.example.test/"})
 
     def test_on_a_desktop(self):
-        self.run_seeds(is_phone=False)
+        self.run_seeds(is_phone=False, tag=MADE_UP)
 
     def test_on_a_phone(self):
-        self.run_seeds(is_phone=True)
+        self.run_seeds(is_phone=True, tag="en")
 
-    def run_seeds(self, is_phone):
+    def run_seeds(self, is_phone, tag):
         first, _, last = os.environ.get("SEEDS", "1-4").partition("-")
-        page = self.browser(self.servers.url() + "chat/icon.svg", is_phone=is_phone)
+        page = self.browser(self.servers.url() + "chat/icon.svg", prefs=preferring(tag), is_phone=is_phone)
+        question = json.dumps(Language(self.languages, tag)[MARK_UNLISTED])
+        observer = f"window.MARK_UNLISTED = {question};" + Path(__file__).with_name("observer.js").read_text()
         tabs = [page.call("/window")]
         for _ in range(2):
             page.new_tab(self.servers.url())
-            page.devtools("Page.addScriptToEvaluateOnNewDocument", source=Path(__file__).with_name("observer.js").read_text())
+            page.devtools("Page.addScriptToEvaluateOnNewDocument", source=observer)
             tabs.insert(0, page.call("/window"))
             if len(tabs) == 2:
                 page.log_in("ann", PASSWORD)

@@ -122,7 +122,7 @@ class Tour:
     def enter(self, room):
         self.page.js(CLOSE_ALL)
         self.do(room_link(room))
-        self.wait(f"{room_link(room)}[aria-current], body:has({room_link(room)}[aria-current])")
+        self.wait(f"body:has({room_link(room)}[aria-current])")
 
     def log_in(self, name, password=PASSWORD):
         self.wait("#name")
@@ -225,7 +225,7 @@ class Tour:
         self.enter("vega")
         self.then("empty-room", shows="#empty")
         self.stop("emoji", "#composer [name=react]", shows=".picker .grid h3 ~ h3")
-        self.stop("add-link", "#composer [name=link]", shows="[name=add-link]")
+        self.stop("add-link", *(["#composer [name=fold]"] if self.page.is_phone else []), "#composer [name=link]", shows="[name=add-link]")
         self.then("discard-text", ("[name=add-link] [name=label]", SHORT), ".sheet header .icon:last-child", shows=QUESTION)
         self.stop("suggested-people", lambda: self.page.type("#field", "@"), shows="#suggestions")
         self.stop("suggested-commands", ("#field", ""), lambda: self.page.type("#field", "/"), shows="#suggestions")
@@ -353,7 +353,7 @@ class Tour:
 
     def guest(self):
         self.load(self.chat.url())
-        self.then("guest", ("#name", "hospes"), "#join", shows="#get-account")
+        self.then("guest", ("#name", "hospes"), "#join", shows="#chat:has(#get-account:not([hidden]))")
         self.stop("help-of-guest", *own_menu("#show-help"), shows="#help")
         self.stop("refused-room", lambda: self.page.js("location.hash = 'draco'"), shows=NOTICE)
         self.log_out()

@@ -5,6 +5,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -260,8 +261,9 @@ class Browser:
 
     def server(self):
         """The name of the server that the page is connected to."""
-        names = self.until("the page is connected", lambda: self.shows("#chat") and [text for text in self.texts("#server") if text.startswith("on ")])
-        return names[0].removeprefix("on ")
+        # The second form is the made-up language's.
+        found = self.until("the page is connected", lambda: self.shows("#chat") and re.match(r"on (.*)|⟦óñ ([\w-]*)", self.texts("#server")[0]))
+        return found[found.lastindex]
 
     def own_menu(self, item):
         """Clicks `item` in the menu behind the user's name. The menu stays open after a switch."""
