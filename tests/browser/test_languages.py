@@ -121,6 +121,8 @@ class Screenshots(LanguageCase):
         page, names, cut = self.open(os.environ.get("LANGUAGE") or MADE_UP, size), [], {}
 
         def look(stop):
+            # The driver gives a phone its own size back with each new page.
+            self.resize(*SIZES[size], is_mobile=size == "phone")
             for fault in self.proofread()["cut"]:
                 cut.setdefault(fault, f"{len(names) + 1:03}-{stop}")
             while True:
@@ -136,6 +138,7 @@ class Screenshots(LanguageCase):
     def save_contact_sheets(self, names, size):
         columns, rows, width = SHEETS[size]
         height = width * SIZES[size][1] // SIZES[size][0]
+        self.page = self.browser("about:blank", is_new=True)
         self.resize(columns * (width + 8), rows * (height + 26))
         sheet = self.folder() / "sheet.html"
         for number, first in enumerate(range(0, len(names), columns * rows), 1):

@@ -4,10 +4,13 @@ import { copyOf } from "../files/addresses.js";
 import { cardOf } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { changed } from "../model/state.js";
+import { t } from "../text/language.js";
 import { hueOf } from "../text/text.js";
 import { element } from "./dom.js";
 
 const RETRY_MS = 10_000;
+// What a screen reader says for the dot.
+const ONLINE = t("online");
 
 /** By the number of the file: the address of a copy, which outlives its server. Empty while it loads. @type {Map<number, string>} */
 const photos = new Map();
@@ -31,7 +34,7 @@ export function dress(node, name) {
   const [initial] = url ? " " : nameOf(name).toUpperCase();
   const face = `${name} ${url || initial}`;
   if (node.dataset.face === face) return;
-  Object.assign(node.dataset, { face, initial });
+  Object.assign(node.dataset, { face, initial, online: ONLINE });
   node.style.setProperty("--hue", String(hueOf(name)));
   node.style.setProperty("--photo", url ? `url(${url})` : null);
 }
