@@ -14,6 +14,7 @@ import { saveRealName } from "./user_name.js";
 import { Welcome } from "./welcome.js";
 import { confirmed } from "../widgets/dialog.js";
 import { resetAddress } from "../widgets/layers.js";
+import { asSentence, t } from "../text/language.js";
 
 // As long as the servers keep a login without use. They do not end the shared password of `ring`, or a token that an admin made.
 const LASTS_MS = 30 * 24 * 60 * 60 * 1000;
@@ -32,6 +33,13 @@ function tokenOf(name) {
 export function invitation() {
   const [, name, code] = /^#invitation=([\w-]*)(?::|%3A)(rt-[0-9a-f]{32})/i.exec(location.hash) ?? [];
   return code && { name: name.toLowerCase(), code };
+}
+
+/** What to ask before a logout, if it discards anything. @param {boolean} hasMessages @param {boolean} hasDrafts */
+function questionAboutLoss(hasMessages, hasDrafts) {
+  if (hasMessages && hasDrafts) return t("You have messages that are not sent yet and drafts. Log out, and discard them?");
+  if (hasMessages) return t("You have messages that are not sent yet. Log out, and discard them?");
+  return hasDrafts ? t("You have drafts. Log out, and discard them?") : "";
 }
 
 export class Entrance {
@@ -64,7 +72,7 @@ export class Entrance {
     if (code !== "WRONG_PASSWORD" || this.#user) return undefined;
     resetAddress();
     if (tokenOf(invited.name)) return this.#enter(invited.name, { isShown: true });
-    return this.#welcome.show({ name: invited.name, code, reason: "This invitation was used or has expired. Log in, or ask for a new one." });
+    return this.#welcome.show({ name: invited.name, code, reason: t("This invitation was used or has expired. Log in, or ask for a new one.") });
   }
 
   async #signOn() {
@@ -85,8 +93,8 @@ export class Entrance {
   async #resume() {
     const own = await ownSlot();
     const { name, stays } = own ? { name: own.life.name, stays: true } : ofAll();
-    if (!stays && location.hash === FROM_OLD_SERVER) return this.#welcome.show({ name, reason: "The chat has moved to this address. Please log in again." });
-    if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && `the account ${name} has moved; log in at ${newHomeOf(name)}`, siteUrl: newHomeOf(name) });
+    if (!stays && location.hash === FROM_OLD_SERVER) return this.#welcome.show({ name, reason: t("The chat has moved to this address. Please log in again.") });
+    if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && t("The account {{name}} has moved; log in at {{url}}", { name, url: newHomeOf(name) }), siteUrl: newHomeOf(name) });
     const slot = own ?? (await this.#slotOf(name));
     const isElsewhere = !slot && hasSlots(name) && !tokenOf(name);
     // Only an account can have several sessions.
@@ -105,12 +113,13 @@ export class Entrance {
     if (!password) return this.#enter(name);
     const asTyped = typed && (await logInWithFactor(typed, password));
     const { code, reason, siteUrl, token, name: known } = asTyped && !NO_SUCH_LOGIN.includes(asTyped.code) ? asTyped : await logInWithFactor(name, password, chosen);
-    const limit = name.includes("@") ? "An address works only if you have confirmed it at this site" : typed && "A full name works only if your user name was made from it";
-    const advice = code === "WRONG_PASSWORD" && limit ? `. ${limit}; your user name always works` : "";
-    if (code) return this.#refuse({ name, code, reason: reason && reason + advice, siteUrl });
+    const limit = name.includes("@")
+      ? t("An address works only if you have confirmed it at this site; your user name always works.")
+      : typed && t("A full name works only if your user name was made from it; your user name always works.");
+    if (code) return this.#refuse({ name, code, reason: code === "WRONG_PASSWORD" && reason && limit ? `${asSentence(reason)} ${limit}` : reason, siteUrl });
     keepForUser(known, { token, usedAt: Date.now(), hasAccount: true });
     await this.#enter(known, { password: chosen ?? password, isShown: true, realName, replaces: Boolean(chosen) });
-    if (!token) this.chat.warn(`You will have to log in again in another tab and tomorrow: ${reason}.`);
+    if (!token) this.chat.warn(t("You will have to log in again in another tab and tomorrow: {{reason}}.", { reason }));
     return undefined;
   }
 
@@ -157,7 +166,7 @@ export class Entrance {
     this.#change = null;
     if (code) {
       if (end) this.ended(end);
-      return { code, reason: reason ?? "no server can be reached" };
+      return { code, reason: reason ?? t("No server can be reached.") };
     }
     keepForUser(name, { token, usedAt: Date.now() });
     this.#stop(true);
@@ -183,11 +192,11 @@ export class Entrance {
     this.#stop();
     if (await followAccount(name, token, siteUrl)) return;
     if (!hasUnsent(name) && code !== "NAME_IN_USE") forgetSlots(name);
-    this.#refuse({ name, code, reason: isLoggedOut ? "Your login has ended. Log in again." : reason, siteUrl, isLoggedOut });
+    this.#refuse({ name, code, reason: isLoggedOut ? t("Your login has ended. Log in again.") : reason, siteUrl, isLoggedOut });
   }
 
   async #refuse({ code, reason, ...rest }) {
-    const told = code === "STRANDED" ? (await whyNoSocket()) || "No server can be reached. Try again in a moment." : reason;
+    const told = code === "STRANDED" ? (await whyNoSocket()) || t("No server can be reached. Try again in a moment.") : reason;
     this.#welcome.show({ ...rest, code, reason: told });
   }
 
@@ -195,8 +204,8 @@ export class Entrance {
   async leave() {
     const user = this.#user;
     const { name, token } = user;
-    const lost = [hasUnsent(name) && "messages that are not sent yet", draftsOf(name).length > 0 && "drafts"].filter(Boolean).join(" and ");
-    if (lost && !((await confirmed(`You have ${lost}. Log out, and discard them?`, "Log out")) && user === this.#user)) return;
+    const question = questionAboutLoss(hasUnsent(name), draftsOf(name).length > 0);
+    if (question && !((await confirmed(question, t("Log out"))) && user === this.#user)) return;
     this.#stop();
     keepForAll({ stays: false });
     forgetDrafts(name);

@@ -6,6 +6,7 @@ import { askAnyServer } from "../session/stranger.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { resetAddress } from "../widgets/layers.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {(type: string, content?: object) => Promise<any>} Ask
@@ -52,35 +53,36 @@ async function askAsStranger(content) {
 /** The forms for the own address, and for the tests. @param {Ask} ask */
 export async function mailPart(ask) {
   const { offered, own, queued } = await shown(ask);
-  if (offered === undefined) return [hint("E-mail and the test of a push need a newer version on all servers.")];
-  /** @type {(type: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
-  const test = (type, text, show) =>
-    form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => "It is on its way."));
-  const push = [element("h3", {}, "Push"), ...(await notificationAdvice()), test("PUSH", "A push goes to each device on which notifications are on.")];
+  if (offered === undefined) return [hint(t("E-mail and the test of a push need a newer version on all servers."))];
+  /** @type {(type: string, verb: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
+  const test = (type, verb, text, show) =>
+    form({ name: `test-${type.toLowerCase()}`, verb }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => t("It is on its way.")));
+  const push = [element("h3", {}, t("Push")), ...(await notificationAdvice()), test("PUSH", t("Send a test push"), t("A push goes to each device on which notifications are on."))];
   if (!offered && !own) return push;
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
   let collects = false;
-  const address = form({ name: "address", verb: "Save" }, [labelled("Your e-mail address", field)], async () => {
+  const address = form({ name: "address", verb: t("Save") }, [labelled(t("Your e-mail address"), field)], async () => {
     const now = show(await ask("MAIL", field.value.trim() ? { kind: "set", email: field.value } : { kind: "remove" }));
     field.value = now?.email ?? "";
-    return now ? "The address is saved." : "The address is removed.";
+    return now ? t("The address is saved.") : t("The address is removed.");
   });
   const collect = form({ name: "collect", verb: "" }, [about], async () => {
     show(await ask("MAIL", { kind: "collect", on: !collects }));
-    return `These mails are ${collects ? "on" : "off"}.`;
+    return collects ? t("These mails are on.") : t("These mails are off.");
   });
-  const mail = test("MAIL", "A mail goes to this address.", (answer) => show(answer));
+  const mail = test("MAIL", t("Send a test mail"), t("A mail goes to this address."), (answer) => show(answer));
   const show = watcher(state, () => ask("MAIL", { kind: "show" }), ({ own: now, queued: isQueued }) => {
     collects = Boolean(now?.collects);
     collect.hidden = mail.hidden = !(offered && now?.confirmed);
-    collect.getElementsByTagName("button")[0].textContent = collects ? "Turn off" : "Turn on";
-    about.textContent = `You get ${collects ? "a" : "no"} mail about unread mentions and private messages.`;
+    collect.getElementsByTagName("button")[0].textContent = collects ? t("Turn off") : t("Turn on");
+    about.textContent = collects ? t("You get a mail about unread mentions and private messages.") : t("You get no mail about unread mentions and private messages.");
     state.textContent = [
-      !offered && "This chat sends no mail now.",
-      now?.refusal && `The last mail was not delivered${isQueued ? " yet" : ""}: ${now.refusal}`,
-      isQueued && "A mail to you is waiting for the mail server.",
-      now && !now.confirmed && "Confirm it with the link in the mail. To get a new link, save it again.",
-    ].find(Boolean) || "With it you can choose a new password. Others do not see it.";
+      !offered && t("This chat sends no mail now."),
+      now?.refusal && isQueued && t("The last mail was not delivered yet: {{reason}}", { reason: now.refusal }),
+      now?.refusal && t("The last mail was not delivered: {{reason}}", { reason: now.refusal }),
+      isQueued && t("A mail to you is waiting for the mail server."),
+      now && !now.confirmed && t("Confirm it with the link in the mail. To get a new link, save it again."),
+    ].find(Boolean) || t("With it you can choose a new password. Others do not see it.");
     state.classList.toggle("error", Boolean(offered && now?.refusal));
   });
   state.role = "status";
@@ -97,16 +99,16 @@ export async function unprovenAddressPart(ask) {
   const { own, unproven } = await shown(ask);
   let email = unproven && own?.email;
   if (!email) return { nodes: [], afterNewPassword: () => "" };
-  const about = hint(`Your address ${email} was saved with an older version. It stops working when you change your password or link a sign-on. If it is yours, keep it first.`);
-  const made = form({ name: "keep-address", verb: "Keep the address" }, [about], async () => {
-    if ((await ask("MAIL", { kind: "set", email })).unproven) throw new Error("This works once all servers are upgraded.");
-    made.replaceChildren(hint(`Your address is ${email}.`), made.getElementsByClassName("outcome")[0]);
+  const about = hint(t("Your address {{email}} was saved with an older version. It stops working when you change your password or link a sign-on. If it is yours, keep it first.", { email }));
+  const made = form({ name: "keep-address", verb: t("Keep the address") }, [about], async () => {
+    if ((await ask("MAIL", { kind: "set", email })).unproven) throw new Error(t("This works once all servers are upgraded."));
+    made.replaceChildren(hint(t("Your address is {{email}}.", { email: email || "" })), made.getElementsByClassName("outcome")[0]);
     email = undefined;
-    return "It keeps working after a new password.";
+    return t("It keeps working after a new password.");
   });
-  const nodes = [element("h3", {}, "E-mail address"), made];
+  const nodes = [element("h3", {}, t("E-mail address")), made];
   const afterNewPassword = () => {
-    const sentence = email ? ` Your address ${email} has stopped working. To confirm it again, save it under “E-mail and push”.` : "";
+    const sentence = email ? t("Your address {{email}} has stopped working. To confirm it again, save it under “E-mail and push”.", { email }) : "";
     if (email) for (const node of nodes) node.remove();
     email = undefined;
     return sentence;
@@ -120,7 +122,9 @@ export function deliveryLine(ask, name, onRefusal = () => {}) {
   const askAgain = () => ask("MAIL", { kind: "delivery", name });
   const show = watcher(line, askAgain, ({ queued, refusal }) => {
     line.hidden = !(queued || refusal);
-    line.textContent = refusal ? `The invitation was not delivered${queued ? " yet" : ""}: ${refusal}` : "The invitation is waiting for the mail server.";
+    if (!refusal) line.textContent = t("The invitation is waiting for the mail server.");
+    else if (queued) line.textContent = t("The invitation was not delivered yet: {{reason}}", { reason: refusal });
+    else line.textContent = t("The invitation was not delivered: {{reason}}", { reason: refusal });
     if (line.classList.toggle("error", Boolean(refusal))) onRefusal();
   });
   // A server of version 0.5 does not know the question.
@@ -132,19 +136,19 @@ export async function invitationPart(ask, name) {
   const email = Object.assign(addressField(), { autocomplete: "off" });
   // A refusal replaces the form's report of success.
   const { line, refresh } = deliveryLine(ask, name, () => made.querySelector(".outcome")?.replaceChildren());
-  const work = () => ask("MAIL", { kind: "invite", name, email: email.value }).then(refresh).then(() => (line.matches(".error") ? "" : "The invitation is on its way."));
-  const made = form({ name: "mail-invitation", verb: "Send" }, [labelled("Or mail an invitation to", email)], work);
+  const work = () => ask("MAIL", { kind: "invite", name, email: email.value }).then(refresh).then(() => (line.matches(".error") ? "" : t("The invitation is on its way.")));
+  const made = form({ name: "mail-invitation", verb: t("Send") }, [labelled(t("Or mail an invitation to"), email)], work);
   return (await shown(ask)).offered ? [made, line] : [];
 }
 
 async function forgottenView() {
   const { offered, code, reason } = await askAnyServer({ type: "MAIL", content: { kind: "show" } });
   if (code === "STRANDED") throw new Error(reason);
-  const admin = "an admin of this chat, or the person who runs it. They can give you a link for a new password.";
-  if (!offered) return [hint(`Ask ${admin}`)];
+  if (!offered) return [hint(t("Ask an admin of this chat, or the person who runs it. They can give you a link for a new password."))];
   const email = Object.assign(addressField(), { autofocus: true });
-  const work = () => askAsStranger({ kind: "forgot", email: email.value }).then(() => "If an account has confirmed this address, it gets a link, at most once in 15 minutes.");
-  return [form({ name: "forgot", verb: "Send a link", className: "primary" }, [labelled("Your e-mail address", email)], work), hint(`If no mail comes, ask ${admin}`)];
+  const work = () => askAsStranger({ kind: "forgot", email: email.value }).then(() => t("If an account has confirmed this address, it gets a link, at most once in 15 minutes."));
+  const otherWay = hint(t("If no mail comes, ask an admin of this chat, or the person who runs it. They can give you a link for a new password."));
+  return [form({ name: "forgot", verb: t("Send a link"), className: "primary" }, [labelled(t("Your e-mail address"), email)], work), otherWay];
 }
 
 function followLink() {
@@ -153,22 +157,22 @@ function followLink() {
   resetAddress();
   const [verb, question, outcome] =
     kind === "stop"
-      ? ["Turn off", `Turn off the mails about unread messages for @${name}?`, "You get no more mails about unread messages. You can turn them on again in your account."]
-      : ["Confirm", `Is @${name} your account?`, "Your address is confirmed."];
+      ? [t("Turn off"), t("Turn off the mails about unread messages for {{user}}?", { user: `@${name}` }), t("You get no more mails about unread messages. You can turn them on again in your account.")]
+      : [t("Confirm"), t("Is {{user}} your account?", { user: `@${name}` }), t("Your address is confirmed.")];
   /** The account may have moved since the mail. @param {any} refusal */
   const passOn = (refusal) => {
     const { siteUrl } = causeOf(refusal);
     if (!siteUrl) throw refusal;
     location.assign(`${siteUrl}#mail=${kind}:${name}:${secret}`);
-    return "Your account has moved. Please repeat this at its new site.";
+    return t("Your account has moved. Please repeat this at its new site.");
   };
   // Both need a click, because the scanner of a mailbox may open the page.
   const work = () => askAsStranger({ kind, name, secret }).then(() => outcome, passOn);
-  new Sheet("E-mail").show("E-mail", () => [form({ name: kind, verb, className: "primary" }, [hint(question)], work)]);
+  new Sheet(t("E-mail")).show(t("E-mail"), () => [form({ name: kind, verb, className: "primary" }, [hint(question)], work)]);
 }
 
 export function offerMail() {
-  $("forgot").onclick = () => new Sheet("Forgot your password?").show("Forgot your password?", forgottenView);
+  $("forgot").onclick = () => new Sheet(t("Forgot your password?")).show(t("Forgot your password?"), forgottenView);
   window.addEventListener("hashchange", followLink);
   followLink();
 }

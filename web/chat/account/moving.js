@@ -9,6 +9,7 @@ import { forgetSlots, unsentOf } from "../session/slots.js";
 import { askAnyServer } from "../session/stranger.js";
 import { element } from "../widgets/dom.js";
 import { resetAddress } from "../widgets/layers.js";
+import { t } from "../text/language.js";
 
 /** @typedef {{drafts?: [string, string][], quotes?: [string, string][], last?: string}} Luggage The unsent texts and their quotations by room, and the open room. */
 
@@ -42,7 +43,7 @@ async function decrypt(text, key) {
 
 /** Repeats the LOGIN request while the servers are not ready. @param {object} content */
 async function askPatiently(content) {
-  const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, "Your account has moved. Following it…"));
+  const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, t("Your account has moved. Following it…")));
   let answer = await askAnyServer({ type: "LOGIN", content });
   for (let tries = 1; tries < TRIES_MAX && (answer.retryable || answer.code === "STRANDED"); tries += 1) {
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

@@ -12,10 +12,11 @@ import { withEmoji } from "../text/emoji.js";
 import { shortTime } from "../text/times.js";
 import { uploaded } from "../files/uploads.js";
 import { chatNow } from "../session/chat_time.js";
+import { t, tc } from "../text/language.js";
 
 const PHOTO_PIXELS = 192;
 // By their minutes.
-const PAUSES = { 0: "Do not pause", 30: "For 30 minutes", 60: "For an hour", 240: "For 4 hours", 1440: "For a day", 10080: "For a week" };
+const PAUSES = { 0: t("Do not pause"), 30: t("For 30 minutes"), 60: t("For an hour"), 240: t("For 4 hours"), 1440: t("For a day"), 10080: t("For a week") };
 
 /** @param {HTMLCanvasElement} canvas @returns {Promise<number>} the number of its file */
 const stored = (canvas) => new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", 0.88)).then((blob) => uploaded("photo.jpg", blob));
@@ -24,16 +25,16 @@ function photoForm() {
   const face = element("i", { className: "face" });
   const chooser = element("input", { type: "file", accept: "image/*", hidden: true, onchange: () => made.requestSubmit() });
   dress(face, chat.session?.name);
-  const made = form({ name: "photo", verb: "Remove" }, [face, chooser, button("Choose a photo", () => chooser.click())], async () => {
+  const made = form({ name: "photo", verb: t("Remove") }, [face, chooser, button(t("Choose a photo"), () => chooser.click())], async () => {
     const file = chooser.files?.[0];
     chooser.value = "";
-    const square = file && (await squareOf(file, PHOTO_PIXELS).catch(() => Promise.reject(new Error("This browser cannot read that picture."))));
+    const square = file && (await squareOf(file, PHOTO_PIXELS).catch(() => Promise.reject(new Error(t("This browser cannot read that picture.")))));
     const photo = square ? await stored(square) : 0;
     await ask("PROFILE", { photo });
     home.card.photo = photo;
     dress(face, chat.session?.name);
     face.replaceChildren(square ?? "");
-    return photo ? "The photo is saved." : "The photo is removed.";
+    return photo ? t("The photo is saved.") : t("The photo is removed.");
   });
   return made;
 }
@@ -41,31 +42,31 @@ function photoForm() {
 /** @param {string} me */
 function profileForm(me) {
   const display = element("input", { name: "display", dir: "auto", autocomplete: "off", value: people.accounts.get(me)?.display_name ?? "", placeholder: me });
-  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: home.card.status ?? "", placeholder: "What are you doing?" });
+  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: home.card.status ?? "", placeholder: t("What are you doing?") });
   let savedName = display.value;
-  const fields = [labelled(`Display name of @${me}`, display), home.isKept ? labelled("Status", status) : ""];
-  return form({ name: "profile", verb: "Save", className: "primary" }, fields, async () => {
+  const fields = [labelled(t("Display name of {{user}}", { user: `@${me}` }), display), home.isKept ? labelled(t("Status"), status) : ""];
+  return form({ name: "profile", verb: t("Save"), className: "primary" }, fields, async () => {
     const name = displayNameIn(display);
     if (name !== savedName) await ask("PERSON", { user: me, display_name: name });
     savedName = name;
     if (home.isKept) await ask("PROFILE", { status: await withEmoji(status.value) });
-    return "Your profile is saved.";
+    return t("Your profile is saved.");
   });
 }
 
 export function showProfile() {
   const me = chat.session?.name;
-  new Sheet("Your profile").show("Your profile", () => people.learn([me]).then(() => [home.isKept ? photoForm() : "", profileForm(me)]));
+  new Sheet(t("Your profile")).show(t("Your profile"), () => people.learn([me]).then(() => [home.isKept ? photoForm() : "", profileForm(me)]));
 }
 
 function pauseForm() {
   /** @type {(until?: number) => string} */
-  const inWords = (until = 0) => (until > chatNow() ? `Paused until ${shortTime(until)}.` : "");
+  const inWords = (until = 0) => (until > chatNow() ? t("Paused until {{time}}.", { time: shortTime(until) }) : "");
   const pause = choice("pause", PAUSES, inWords(home.card.quiet_until) ? "0" : "60");
-  const made = form({ name: "pause", verb: "Set" }, [labelled("Pause notifications", pause)], async () => {
+  const made = form({ name: "pause", verb: tc("start a pause", "Set") }, [labelled(t("Pause notifications"), pause)], async () => {
     const until = Number(pause.value) && chatNow() + Number(pause.value) * 60_000;
     await ask("PROFILE", { quiet_until: until });
-    return inWords(until) || "The pause has ended.";
+    return inWords(until) || t("The pause has ended.");
   });
   made.lastElementChild?.append(inWords(home.card.quiet_until));
   return made;
@@ -79,18 +80,18 @@ function hoursForm() {
   const [from, to] = [time("from"), time("to")];
   const zones = [own, hours.zone, ...Intl.supportedValuesOf("timeZone")].map((name) => [name, name.replaceAll("_", " ")]);
   const zone = choice("zone", Object.fromEntries(zones), hours.zone);
-  const days = choice("days", { no: "Off", all: "Every day" }, home.card.quiet_hours ? "all" : "no");
+  const days = choice("days", { no: t("Off"), all: t("Every day") }, home.card.quiet_hours ? "all" : "no");
   from.oninput = to.oninput = () => Object.assign(days, { value: "all" });
-  const fields = [labelled("Quiet hours", days), labelled("Time zone", zone), labelled("From", from), labelled("Until", to)];
-  return form({ name: "hours", verb: "Save" }, fields, async () => {
+  const fields = [labelled(t("Quiet hours"), days), labelled(t("Time zone"), zone), labelled(tc("time of day", "From"), from), labelled(tc("time of day", "Until"), to)];
+  return form({ name: "hours", verb: t("Save") }, fields, async () => {
     const isOn = days.value === "all";
-    if (isOn && from.value === to.value) throw new Error("Choose two different times.");
+    if (isOn && from.value === to.value) throw new Error(t("Choose two different times."));
     await ask("PROFILE", { quiet_hours: isOn ? { from: minuteOf(from.value), to: minuteOf(to.value), zone: zone.value } : {} });
-    return isOn ? "The quiet hours are saved." : "You have no quiet hours.";
+    return isOn ? t("The quiet hours are saved.") : t("You have no quiet hours.");
   });
 }
 
 export function showQuietTimes() {
-  const about = hint("None of your devices notifies you in these times. Mentions wait in your inbox.");
-  new Sheet("Do not disturb").show("Do not disturb", () => [about, pauseForm(), hoursForm()]);
+  const about = hint(t("None of your devices notifies you in these times. Mentions wait in your inbox."));
+  new Sheet(t("Do not disturb")).show(t("Do not disturb"), () => [about, pauseForm(), hoursForm()]);
 }

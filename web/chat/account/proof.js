@@ -6,17 +6,18 @@ import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { askForCode } from "./second_factor.js";
 import { signOn } from "./sign_on.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {import("../widgets/dialog.js").Ask} Ask
  * @typedef {{ask: Ask, end: () => void, isOpen: boolean}} ProvenSession
  */
 
-const cancelled = () => new Error("Nothing was changed.");
+const cancelled = () => new Error(t("Nothing was changed."));
 
 /** @param {string} name @returns {Promise<ProvenSession>} Rejects if the user closes the dialog. */
 function askForPassword(name) {
-  const sheet = new Sheet("Your password");
+  const sheet = new Sheet(t("Your password"));
   // It tells a password manager whose password this is.
   const user = element("input", { autocomplete: "username", value: name, hidden: true });
   const field = element("input", { name: "password", type: "password", autocomplete: "current-password", required: true, autofocus: true });
@@ -29,22 +30,22 @@ function askForPassword(name) {
       if (outcome.code === "CODE_NEEDED") outcome = await askForCode(attempt);
       field.select();
       if (outcome.code === "CANCELLED") return undefined;
-      if (outcome.code) throw new Error(outcome.code === "WRONG_PASSWORD" ? "The password is wrong." : outcome.reason);
+      if (outcome.code) throw new Error(outcome.code === "WRONG_PASSWORD" ? t("The password is wrong.") : outcome.reason);
       if (sheet.dialog.open) resolve(outcome);
       else outcome.end();
       sheet.dialog.close();
       return undefined;
     };
-    const why = hint("This change opens a way into an account, so the chat checks that it is you.");
-    sheet.show("Your password", () => [why, form({ name: "proof", verb: "Continue", className: "primary" }, [user, labelled("Password", field)], work)]);
+    const why = hint(t("This change opens a way into an account, so the chat checks that it is you."));
+    sheet.show(t("Your password"), () => [why, form({ name: "proof", verb: t("Continue"), className: "primary" }, [user, labelled(t("Password"), field)], work)]);
   });
 }
 
 /** @returns {Promise<never>} The page leaves for the provider, unless the user declines. */
 async function signOnAgain() {
-  if (!(await confirmed("This change needs a recent sign-on. Sign on again, and then repeat the change.", "Sign on"))) throw cancelled();
+  if (!(await confirmed(t("This change needs a recent sign-on. Sign on again, and then repeat the change."), t("Sign on")))) throw cancelled();
   await signOn({ isProof: true });
-  throw new Error("Repeat the change after the sign-on.");
+  throw new Error(t("Repeat the change after the sign-on."));
 }
 
 /**

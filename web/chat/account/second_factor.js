@@ -5,6 +5,7 @@ import { randomHex } from "../session/session_state.js";
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, button, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {{code?: string, reason?: string, token?: string, name?: string}} Outcome As that of `logIn`.
@@ -60,7 +61,7 @@ function untilSettled(sheet, title, attempt, view) {
       running = undefined;
       if (TRY_AGAIN.includes(outcome.code ?? "")) {
         sheet.dialog.querySelector("input")?.select();
-        throw new Error(outcome.reason ?? "No server can be reached.");
+        throw new Error(outcome.reason ?? t("No server can be reached."));
       }
       resolve(outcome);
       sheet.dialog.close();
@@ -73,16 +74,16 @@ function untilSettled(sheet, title, attempt, view) {
 /** @param {Attempt} attempt */
 export function askForCode(attempt) {
   const field = Object.assign(codeField("code"), { autofocus: true });
-  return untilSettled(new Sheet("Second factor"), "Second factor", attempt, async (submit) => [
-    form({ name: "code", verb: "Continue", className: "primary" }, [labelled("Code from your app", field)], () => submit({ code: field.value })),
-    hint("Without your phone, type one of your recovery codes, or ask an admin to reset your second factor."),
+  return untilSettled(new Sheet(t("Second factor")), t("Second factor"), attempt, async (submit) => [
+    form({ name: "code", verb: t("Continue"), className: "primary" }, [labelled(t("Code from your app"), field)], () => submit({ code: field.value })),
+    hint(t("Without your phone, type one of your recovery codes, or ask an admin to reset your second factor.")),
   ]);
 }
 
 /** @param {string[]} rows */
 function qrCode(rows) {
   const size = rows.length + 2 * QUIET;
-  const canvas = element("canvas", { width: size, height: size, className: "qr", role: "img", aria: { label: "QR code with the key" } });
+  const canvas = element("canvas", { width: size, height: size, className: "qr", role: "img", aria: { label: t("QR code with the key") } });
   const pen = canvas.getContext("2d");
   for (const [y, row] of rows.entries()) {
     for (const dark of row.matchAll(/1/g)) pen?.fillRect(dark.index + QUIET, y + QUIET, 1, 1);
@@ -99,17 +100,17 @@ async function setUp(name, attempt, hasOne) {
   const secret = randomHex(20);
   const recovery = Array.from({ length: RECOVERY_CODES }, () => randomHex(10).replace(/.{5}(?!$)/g, "$&-"));
   const [code, former] = [codeField("code"), codeField("former")];
-  const outcome = await untilSettled(new Sheet("Second factor"), "Set up a second factor", attempt, async (submit) => {
+  const outcome = await untilSettled(new Sheet(t("Second factor")), t("Set up a second factor"), attempt, async (submit) => {
     // The name only labels the key in the app. After a login with an e-mail address, the page does not know it yet.
     const { reason, rows, key, url } = await askAnyServer({ type: "LOGIN", content: { kind: "qr", name: name.includes("@") ? "account" : name, secret } });
     if (reason) throw new Error(reason);
-    const fields = [labelled("The code that the app shows", code), ...(hasOne ? [labelled("A code of your former app, or a recovery code", former)] : [])];
+    const fields = [labelled(t("The code that the app shows"), code), ...(hasOne ? [labelled(t("A code of your former app, or a recovery code"), former)] : [])];
     const work = () => submit({ code: former.value || undefined, new_factor: { secret, code: code.value, recovery } });
     return [
-      element("p", {}, "Scan this with an authenticator app, or give the app the key below."),
+      element("p", {}, t("Scan this with an authenticator app, or give the app the key below.")),
       qrCode(rows),
       element("a", { className: "factor-key", href: url }, key.replace(/.{4}(?!$)/g, "$& ")),
-      form({ name: "new-factor", verb: "Turn on", className: "primary" }, fields, work),
+      form({ name: "new-factor", verb: t("Turn on"), className: "primary" }, fields, work),
     ];
   });
   if (!outcome.code) showRecovery(recovery);
@@ -118,14 +119,14 @@ async function setUp(name, attempt, hasOne) {
 
 /** @param {string[]} codes */
 function showRecovery(codes) {
-  const sheet = new Sheet("Recovery codes");
+  const sheet = new Sheet(t("Recovery codes"));
   // A stray click must not lose them.
   sheet.dialog.onpointerdown = null;
-  const copy = () => navigator.clipboard.writeText(codes.join("\n")).then(() => "The codes are copied.");
-  sheet.show("Your recovery codes", () => [
-    element("p", {}, "If you lose your phone, each of these takes the place of a code once."),
+  const copy = () => navigator.clipboard.writeText(codes.join("\n")).then(() => t("The codes are copied."));
+  sheet.show(t("Your recovery codes"), () => [
+    element("p", {}, t("If you lose your phone, each of these takes the place of a code once.")),
     element("ul", { className: "recovery" }, ...codes.map((code) => element("li", {}, code))),
-    form({ name: "copy", verb: "Copy" }, [hint("Keep them apart from your phone. They are shown only now.")], copy),
-    Object.assign(button("I have saved them", () => sheet.dialog.close(), "primary"), { name: "saved" }),
+    form({ name: "copy", verb: t("Copy") }, [hint(t("Keep them apart from your phone. They are shown only now."))], copy),
+    Object.assign(button(t("I have saved them"), () => sheet.dialog.close(), "primary"), { name: "saved" }),
   ]);
 }

@@ -14,6 +14,7 @@ import { facts } from "../session/served.js";
 import { deviceName } from "../session/device.js";
 import { NameFields } from "./user_name.js";
 import { resetAddress } from "../widgets/layers.js";
+import { t, tc } from "../text/language.js";
 
 /** @typedef {[string, string]} Link The name of an existing account, and its invitation or a token from ACCOUNT `link`. */
 /** @typedef {{name: string, realName: string}} Names */
@@ -30,11 +31,11 @@ const INSTALL_MS_MAX = 3000;
 export async function signOn({ link, isAgain, chosen, isProof } = {}) {
   const secret = randomHex(16);
   const { code, reason, url, state } = await askAnyServer({ type: "LOGIN", content: { kind: "begin", secret, redirect: PAGE } });
-  if (code) throw new Error(`Single sign-on does not work: ${reason}.`);
+  if (code) throw new Error(t("Single sign-on does not work: {{reason}}.", { reason }));
   try {
     sessionStorage.setItem(PENDING, JSON.stringify({ secret, state, link, isAgain, chosen, hash: location.hash }));
   } catch {
-    throw new Error("Single sign-on needs a browser that lets this page store data.");
+    throw new Error(t("Single sign-on needs a browser that lets this page store data."));
   }
   const installed = registration.then((/** @type {unknown} */ made) => made && navigator.serviceWorker.ready);
   await Promise.race([installed, new Promise((resolve) => setTimeout(resolve, INSTALL_MS_MAX))]);
@@ -65,23 +66,23 @@ function takePending() {
  * @returns {Promise<object>} The answer of the servers, with the `realName`.
  */
 function chooseName(content, why) {
-  const sheet = new Sheet("Choose your user name");
+  const sheet = new Sheet(t("Choose your user name"));
   const field = element("input", { name: "chosen", required: true, autofocus: true, dir: "auto", autocomplete: "name" });
   const names = new NameFields(field);
-  const about = hint(`You need one, because ${why.replace(/ \(.*/, "")}. Colleagues mention you by it, and it cannot be changed.`);
+  const about = hint(t("You need a user name: {{reason}}. Colleagues mention you by it, and it cannot be changed.", { reason: why.replace(/ \(.*/, "") }));
   return new Promise((resolve) => {
-    sheet.dialog.addEventListener("close", () => resolve({ code: "CANCELLED", reason: "you have chosen no name" }));
+    sheet.dialog.addEventListener("close", () => resolve({ code: "CANCELLED" }));
     const choose = async () => {
       const chosen = await names.read();
       const answer = await askAnyServer({ type: "LOGIN", content: { ...content, name: chosen.name } });
       if (answer.code === "NAME_NEEDED") throw answer;
       // Only the first server knows this sign-on, and not for long.
-      if (answer.code) return signOn({ isAgain: true, chosen }).then(() => "The sign-on begins again.");
+      if (answer.code) return signOn({ isAgain: true, chosen }).then(() => t("The sign-on begins again."));
       resolve({ ...answer, realName: chosen.realName });
       sheet.dialog.close();
       return "";
     };
-    sheet.show("Choose your user name", () => [about, form({ name: "choose-name", verb: "Join", className: "primary" }, [labelled("Your name", field), labelled("User name", names.user)], choose)]);
+    sheet.show(t("Choose your user name"), () => [about, form({ name: "choose-name", verb: tc("the chat", "Join"), className: "primary" }, [labelled(t("Your name"), field), labelled(t("User name"), names.user)], choose)]);
   });
 }
 
@@ -90,18 +91,19 @@ export async function finishSignOn() {
   const query = Object.fromEntries(new URLSearchParams(location.search));
   const { secret, state, link, isAgain, chosen, hash = "" } = takePending();
   resetAddress(hash);
-  if (!state || query.state !== state) return { reason: "This sign-on was not begun in this tab. Please try again." };
-  if (query.error) return { reason: `The provider refuses the sign-on: ${query.error_description ?? query.error}` };
-  const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, "Signing on…"));
+  if (!state || query.state !== state) return { reason: t("This sign-on was not begun in this tab. Please try again.") };
+  if (query.error) return { reason: t("The provider refuses the sign-on: {{reason}}", { reason: query.error_description ?? query.error }) };
+  const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, t("Signing on…")));
   const content = { kind: "finish", secret, redirect: PAGE, state, code: query.code, device: deviceName(), link, name: chosen?.name };
   const answer = await askAnyServer({ type: "LOGIN", content });
   note.remove();
   const { code, reason, isRepeated, name, token, realName = chosen?.realName } = answer.code === "NAME_NEEDED" ? await chooseName(content, answer.reason) : answer;
   if (!code) return { name, token, realName };
-  if (!isRepeated || isAgain) return { reason: `The sign-on has failed: ${reason}.` };
+  if (code === "CANCELLED") return { reason: t("The sign-on has failed: you have chosen no name.") };
+  if (!isRepeated || isAgain) return { reason: t("The sign-on has failed: {{reason}}.", { reason }) };
   // A server may have died after it had used the code up.
   return signOn({ link, isAgain: true, chosen }).then(
-    () => ({ reason: "A server has failed. The sign-on begins again." }),
+    () => ({ reason: t("A server has failed. The sign-on begins again.") }),
     (error) => ({ reason: error.message }),
   );
 }
@@ -117,10 +119,11 @@ function showWays(ways, link) {
   const isOnlyWay = Boolean(issuer) && passwords === "no" && (facts.guests === "no" || dataset.asks === "new");
   classList.toggle("only-sign-on", isOnlyWay && !classList.contains("with-token"));
   if (!issuer) return;
-  if (dataset.asks === "new") $("who-is-here").textContent = isOnlyWay ? "Welcome! Sign on to join." : "Welcome! Sign on, or choose a password.";
-  if (passwords === "no") $("password-part").children[0].textContent = "Token";
-  fault.textContent = problem ? `Single sign-on does not work: ${problem}.` : "";
-  button.textContent = `Sign on with ${new URL(issuer).hostname}`;
+  $("sign-on-part").dataset.or = tc("between two ways to log in", "or");
+  if (dataset.asks === "new") $("who-is-here").textContent = isOnlyWay ? t("Welcome! Sign on to join.") : t("Welcome! Sign on, or choose a password.");
+  if (passwords === "no") $("password-part").children[0].textContent = t("Token");
+  fault.textContent = problem ? t("Single sign-on does not work: {{reason}}.", { reason: problem }) : "";
+  button.textContent = t("Sign on with {{provider}}", { provider: new URL(issuer).hostname });
   button.onclick = async () => {
     if (button.ariaDisabled) return;
     button.ariaDisabled = "true";

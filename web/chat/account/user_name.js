@@ -3,6 +3,7 @@
 import { hex } from "../session/session_state.js";
 import { folded, isName } from "../text/text.js";
 import { element } from "../widgets/dom.js";
+import { t } from "../text/language.js";
 
 const PROPOSAL_MS = 2000;
 const DISPLAY_NAME_BYTES_MAX = 200;
@@ -32,14 +33,14 @@ export async function proposal(realName) {
 /** @param {string} text @returns {string} Throws if `text` is no user name. */
 export function checkedUserName(text) {
   const name = asUserName(text);
-  if (!name) throw new Error(`A user name has up to ${NAME_MAX} of the characters a-z, 0-9, - and _, and begins with a letter.`);
+  if (!name) throw new Error(t("A user name has up to {{limit}} of the characters a-z, 0-9, - and _, and begins with a letter.", { limit: NAME_MAX }));
   return name;
 }
 
 /** The text of a field for a display name. Throws if it is too long. @param {HTMLInputElement} field */
 export function displayNameIn(field) {
   const text = field.value.trim();
-  if (new TextEncoder().encode(text).length > DISPLAY_NAME_BYTES_MAX) throw new Error(`This name is too long: at most ${DISPLAY_NAME_BYTES_MAX} bytes.`);
+  if (new TextEncoder().encode(text).length > DISPLAY_NAME_BYTES_MAX) throw new Error(t("This name is too long: at most {{limit}} bytes.", { limit: DISPLAY_NAME_BYTES_MAX }));
   return text;
 }
 
@@ -101,6 +102,6 @@ export async function saveRealName(ask, { name, realName, replaces }) {
     if (!present || (replaces && present !== realName)) await ask("PERSON", { user: name, display_name: realName });
     return "";
   } catch (refusal) {
-    return `The display name was not saved: ${/** @type {{reason: string}} */ (refusal).reason}.`;
+    return t("The display name was not saved: {{reason}}.", { reason: /** @type {{reason: string}} */ (refusal).reason });
   }
 }

@@ -8,6 +8,7 @@ import { facts } from "../session/served.js";
 import { showHowToGetAccount } from "./no_account.js";
 import { offerSignOn } from "./sign_on.js";
 import { NameFields, asUserName, checkedUserName } from "./user_name.js";
+import { formatList, t, tc, tn } from "../text/language.js";
 
 const NAMED_MAX = 3;
 const PASSWORD_MIN = 8;
@@ -44,8 +45,8 @@ export class Welcome {
     const names = await this.#names.read();
     if (!this.#invitation) return { ...names, typed, password };
     const chosen = $("new-password").value;
-    if ([...chosen].length < PASSWORD_MIN) throw new Error(`A password has at least ${PASSWORD_MIN} characters.`);
-    if (chosen !== $("new-again").value) throw new Error("The two passwords differ.");
+    if ([...chosen].length < PASSWORD_MIN) throw new Error(tn("A password has at least {{count}} character.", "A password has at least {{count}} characters.", { count: PASSWORD_MIN }));
+    if (chosen !== $("new-again").value) throw new Error(t("The two passwords differ."));
     return { ...names, password: this.#invitation, chosen };
   }
 
@@ -105,11 +106,11 @@ export class Welcome {
     for (const id of ["password", "new-password", "new-again"]) $(id).value = "";
   }
 
-  // `url` is the site to which the account belongs, if that is another one. It ends the text, as a link.
+  // `url` is the site to which the account belongs, if that is another one. It becomes a link, at the end unless the text names it.
   #refuse(reason, url) {
-    const words = url ? `${reason.replace(url, "").trimEnd()} ` : reason;
+    const [words, rest = ""] = url ? (reason.includes(url) ? reason : `${reason} `).split(url) : [reason];
     $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
-    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (this.#invitation || linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }));
+    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (this.#invitation || linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }), rest);
   }
 
   // Shows the fields for `what`: "name", "password" or "new". Password managers ignore the disabled ones.
@@ -124,14 +125,14 @@ export class Welcome {
     const asRealName = { name: "name", autocomplete: "name", autocapitalize: "words" };
     Object.assign($("name"), what === "new" ? asRealName : { name: "username", autocomplete: "username", autocapitalize: "none" }, { required: !hasAccount });
     Object.assign($("user-name"), { autocomplete: what === "new" ? "username" : "off", tabIndex: hasAccount ? -1 : 0 });
-    $("user-name").labels[0].textContent = what === "name" ? "Others see you as" : "User name, for logins and @mentions";
+    $("user-name").labels[0].textContent = what === "name" ? t("Others see you as") : t("User name, for logins and @mentions");
     this.#showUserName();
     $("welcome-title").textContent = teamName();
     $("use-password").hidden = true;
     $("join").disabled = false;
-    $("join").textContent = { name: "Join", password: "Log in", new: "Set password and join" }[what];
-    $("name").labels[0].textContent = what === "password" ? "Your user name or e-mail address" : "Your name";
-    const says = { name: "Type a name and start to talk.", password: "Log in to talk with your team.", new: "Welcome! Give your name, and choose a password." };
+    $("join").textContent = { name: tc("the chat", "Join"), password: t("Log in"), new: t("Set password and join") }[what];
+    $("name").labels[0].textContent = what === "password" ? t("Your user name or e-mail address") : t("Your name");
+    const says = { name: t("Type a name and start to talk."), password: t("Log in to talk with your team."), new: t("Welcome! Give your name, and choose a password.") };
     $("who-is-here").textContent = says[what];
     $(what === "password" && $("name").value ? "password" : "name").focus();
     offerSignOn(hasAccount ? [$("user-name").value, this.#invitation] : undefined);
@@ -146,8 +147,10 @@ export class Welcome {
     const names = [...new Set(rooms.flatMap((room) => room.members))];
     const others = names.length - NAMED_MAX;
     // Instead of "1 others", the name itself is shown.
-    const named = others > 1 ? [...names.slice(0, NAMED_MAX), `${others} others`] : names;
-    const list = new Intl.ListFormat("en").format(named);
-    $("who-is-here").textContent = names.length === 0 ? "Nobody is here yet. Be the first." : `${list} ${names.length === 1 ? "is" : "are"} here.`;
+    const [first, second, third] = names;
+    const line = $("who-is-here");
+    if (others > 1) line.textContent = tn("{{first}}, {{second}}, {{third}}, and {{count}} other are here.", "{{first}}, {{second}}, {{third}}, and {{count}} others are here.", { first, second, third, count: others });
+    else if (second) line.textContent = t("{{names}} are here.", { names: formatList(names) });
+    else line.textContent = first ? t("{{name}} is here.", { name: first }) : t("Nobody is here yet. Be the first.");
   }
 }

@@ -16,6 +16,7 @@ import { labelOf, titles } from "../model/directory.js";
 import { chatNow } from "../session/chat_time.js";
 import { element } from "../widgets/dom.js";
 import { isName } from "../text/text.js";
+import { language, t, tc, tn } from "../text/language.js";
 
 /**
  * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
@@ -25,12 +26,15 @@ import { isName } from "../text/text.js";
 // The user finds the other rows by typing.
 const ROWS_MAX = 100;
 
+const ROLES = { restricted: tc("role", "restricted guest"), guest: tc("role", "guest"), member: tc("role", "member"), moderator: tc("role", "moderator"), admin: tc("role", "admin") };
+const TABS = { people: t("People"), team: t("Team"), groups: t("Groups"), emoji: t("Emoji"), webhooks: t("Webhooks"), commands: t("Commands"), audit: t("Audit") };
+
 export function showAdministration() {
   new Administration(chat.session.name).showPeople();
 }
 
 export class Administration {
-  sheet = new Sheet("Administration");
+  sheet = new Sheet(t("Administration"));
   ask = askWithProof(this.sheet.dialog);
 
   /** @param {string} me */
@@ -65,7 +69,7 @@ export class Administration {
     const withoutDirectory = () => Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
     const rooms = (await this.all("rooms", "DIRECTORY").catch(withoutDirectory)).flat().filter((room) => !room.group && isName(room.room_id));
     for (const { room_id: id, title } of rooms) titles.set(id, title);
-    return new Map(rooms.map((room) => [room.room_id, room]).sort(([a], [b]) => labelOf(a).localeCompare(labelOf(b))));
+    return new Map(rooms.map((room) => [room.room_id, room]).sort(([a], [b]) => labelOf(a).localeCompare(labelOf(b), language.locale)));
   }
 
   /** One page of accounts, which begins with `name` if there is such an account. @param {string} name @returns {Promise<Person[]>} */
@@ -83,77 +87,77 @@ export class Administration {
   #rowOf(person) {
     const title = person.display_name ?? person.name;
     const open = () => this.sheet.show(title, async () => personView(this, { ...person, ...(await this.account(person.name)) }), () => this.showPeople());
-    return { title, note: [`@${person.name}`, person.restricted ? "restricted guest" : person.role, person.state].filter(Boolean).join(" · "), open, person: person.name };
+    return { title, note: [`@${person.name}`, ROLES[person.restricted ? "restricted" : person.role] ?? person.role, person.state].filter(Boolean).join(" · "), open, person: person.name };
   }
 
   // The matches of a search may be far apart. Only the first ones get their state then.
   async #pageOfPeople(query, after) {
     const { people = [], next } = await this.ask("ROSTER", { query: query.trim().replace(/^@/, ""), after });
     const states = new Map((people[0] ? await this.accountsFrom(people[0].name) : []).map((one) => [one.name, stateOf(one)]));
-    return { rows: people.map((one) => rowOf(this.#rowOf({ ...one, state: one.disabled ? "disabled" : one.bot ? "bot" : states.get(one.name) }))), next };
+    return { rows: people.map((one) => rowOf(this.#rowOf({ ...one, state: one.disabled ? tc("account", "disabled") : one.bot ? t("bot") : states.get(one.name) }))), next };
   }
 
   showPeople() {
-    this.sheet.show("Administration", async () => {
-      const invite = button("Invite a person", () => this.showInvitation(), "primary");
+    this.sheet.show(t("Administration"), async () => {
+      const invite = button(t("Invite a person"), () => this.showInvitation(), "primary");
       // Servers of version 0.3 cannot search.
       if (!chat.session.hasMembers) {
         const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
-        return [this.#tabs("People"), ...filtered("Find a person", rows, invite)];
+        return [this.#tabs("people"), ...filtered(t("Find a person"), rows, invite)];
       }
-      const field = searchField("Find a person");
-      const list = await paged("Nothing found.", (after) => this.#pageOfPeople(field.value, after), field);
-      return [this.#tabs("People"), element("div", { className: "bar" }, field, invite), ...list];
+      const field = searchField(t("Find a person"));
+      const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
+      return [this.#tabs("people"), element("div", { className: "bar" }, field, invite), ...list];
     });
   }
 
   /** @param {string} [realName] @param {import("../model/rooms.js").Room} [room] to which the new person is invited, too */
   showInvitation(realName = "", room = undefined) {
-    this.sheet.show("Invite a person", () => invitationView(this, realName, room), () => this.showPeople());
+    this.sheet.show(t("Invite a person"), () => invitationView(this, realName, room), () => this.showPeople());
   }
 
   showLinkForMany() {
-    this.sheet.show("One link for many people", () => [linkForm(this)], () => this.showInvitation());
+    this.sheet.show(t("One link for many people"), () => [linkForm(this)], () => this.showInvitation());
   }
 
   showNaming() {
-    this.sheet.show("Name your team", () => [namingForm(home.team, () => this.sheet.dialog.close())]);
+    this.sheet.show(t("Name your team"), () => [namingForm(home.team, () => this.sheet.dialog.close())]);
   }
 
   showImport() {
-    this.sheet.show("Import history", importView);
+    this.sheet.show(t("Import history"), importView);
   }
 
   showTeam() {
-    this.sheet.show("Administration", async () => [this.#tabs("Team"), ...(await teamView(this))]);
+    this.sheet.show(t("Administration"), async () => [this.#tabs("team"), ...(await teamView(this))]);
   }
 
   showGroups() {
-    this.sheet.show("Administration", async () => [this.#tabs("Groups"), ...(await groupsView(this))]);
+    this.sheet.show(t("Administration"), async () => [this.#tabs("groups"), ...(await groupsView(this))]);
   }
 
   showEmoji() {
-    this.sheet.show("Administration", () => home.refresher.load().then(() => [this.#tabs("Emoji"), ...emojiView(this)]));
+    this.sheet.show(t("Administration"), () => home.refresher.load().then(() => [this.#tabs("emoji"), ...emojiView(this)]));
   }
 
   showWebhooks() {
-    this.sheet.show("Administration", async () => [this.#tabs("Webhooks"), ...(await webhooksView(this))]);
+    this.sheet.show(t("Administration"), async () => [this.#tabs("webhooks"), ...(await webhooksView(this))]);
   }
 
   showCommands() {
-    this.sheet.show("Administration", async () => [this.#tabs("Commands"), ...(await commandsView(this))]);
+    this.sheet.show(t("Administration"), async () => [this.#tabs("commands"), ...(await commandsView(this))]);
   }
 
   showAudit() {
-    this.sheet.show("Administration", async () => [this.#tabs("Audit"), ...(await auditView(this.ask))]);
+    this.sheet.show(t("Administration"), async () => [this.#tabs("audit"), ...(await auditView(this.ask))]);
   }
 
   #tabs(current) {
-    const tab = (name, show) => Object.assign(button(name, show, ""), { name: name.toLowerCase(), ariaCurrent: name === current ? "page" : null });
-    const tabs = [tab("People", () => this.showPeople()), tab("Webhooks", () => this.showWebhooks())];
-    if (home.isKept) tabs.splice(1, 0, tab("Team", () => this.showTeam()), tab("Groups", () => this.showGroups()), tab("Emoji", () => this.showEmoji()));
-    if (home.isKept) tabs.push(tab("Commands", () => this.showCommands()));
-    return element("nav", {}, ...tabs, tab("Audit", () => this.showAudit()));
+    const tab = (name, show) => Object.assign(button(TABS[name], show, ""), { name, ariaCurrent: name === current ? "page" : null });
+    const tabs = [tab("people", () => this.showPeople()), tab("webhooks", () => this.showWebhooks())];
+    if (home.isKept) tabs.splice(1, 0, tab("team", () => this.showTeam()), tab("groups", () => this.showGroups()), tab("emoji", () => this.showEmoji()));
+    if (home.isKept) tabs.push(tab("commands", () => this.showCommands()));
+    return element("nav", {}, ...tabs, tab("audit", () => this.showAudit()));
   }
 }
 
@@ -166,10 +170,10 @@ function nameBefore(name) {
 
 /** @param {Person} person */
 function stateOf({ disabled, login, has_password: hasPassword, tokens = [] }) {
-  if (disabled) return "disabled";
-  if (login) return login === "sign-on" ? "single sign-on" : "second factor";
+  if (disabled) return tc("account", "disabled");
+  if (login) return login === "sign-on" ? t("single sign-on") : t("second factor");
   if (hasPassword) return "";
-  return tokens.some((token) => token.invites && !(token.expires_ms < chatNow())) ? "invited" : "no password";
+  return tokens.some((token) => token.invites && !(token.expires_ms < chatNow())) ? tc("account", "invited") : t("no password");
 }
 
 /**
@@ -187,8 +191,8 @@ function filtered(label, rows, ...beside) {
     const typed = plain(field.value.trim());
     const found = rows.filter(({ title, note }) => plain(`${title} ${note}`).includes(typed));
     list.replaceChildren(...found.slice(0, ROWS_MAX).map((one) => element("li", {}, rowOf(one))));
-    if (found.length > ROWS_MAX) rest.textContent = `${found.length - ROWS_MAX} more. Type to find them.`;
-    else rest.textContent = found.length === 0 ? "Nothing found." : "";
+    if (found.length > ROWS_MAX) rest.textContent = tn("{{count}} more. Type to find it.", "{{count}} more. Type to find them.", { count: found.length - ROWS_MAX });
+    else rest.textContent = found.length === 0 ? t("Nothing found.") : "";
   };
   field.oninput();
   return [element("div", { className: "bar" }, field, ...beside), list, rest];

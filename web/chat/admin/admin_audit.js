@@ -1,30 +1,33 @@
 // The view in which an admin reads who has changed accounts, rights and members.
 
+import { sentenceOf } from "./audit_acts.js";
 import { fullTime, shortTime } from "../text/times.js";
 import { button, form, hint } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
+import { t, tc } from "../text/language.js";
 
 /** @typedef {{ms: number, act: string, by?: string, user?: string, room?: string}} AuditRecord */
 
 /** @param {AuditRecord} record */
 function recordRow({ ms, by, act, user = "", room }) {
   const named = (/** @type {string} */ text) => element("bdi", {}, text);
-  const parts = act.split(/(\{\w+\})/).map((part) => {
-    if (part === "{user}") return named(user);
-    return part === "{room}" ? named(`#${room}`) : part;
-  });
-  return element("li", {}, element("p", {}, by ? named(by) : "An operator", " ", ...parts), element("small", { title: fullTime(ms) }, shortTime(ms)));
+  const actor = by || tc("the actor of an audit record", "An operator");
+  // One change of a room may set several states. Each gets its own sentence.
+  const [, start, states] = /^(set \{room\} to be )(.+)/.exec(act) ?? [];
+  const acts = states?.split(", ").map((state) => start + state) ?? [act];
+  const parts = acts.flatMap((phrase, index) => [index > 0 ? " · " : "", ...sentenceOf(phrase, { actor: named(actor), user: named(user), room: named(`#${room}`) })]);
+  return element("li", {}, element("p", {}, ...parts), element("small", { title: fullTime(ms) }, shortTime(ms)));
 }
 
 /** @param {import("../widgets/dialog.js").Ask} ask */
 export async function auditView(ask) {
-  const label = "User name or room";
+  const label = t("User name or room");
   const field = element("input", { type: "search", name: "name", placeholder: label, autocapitalize: "none", aria: { label } });
   const list = element("ul", { className: "rows audit" });
   const note = Object.assign(hint(""), { role: "status" });
   /** @type {{name?: string, before?: number}} */
   let next = {};
-  const older = button("Show older", () => {
+  const older = button(t("Show older"), () => {
     load(next).catch((error) => note.replaceChildren(error.reason));
   });
 
@@ -38,10 +41,10 @@ export async function auditView(ask) {
     if (!wanted.before) list.replaceChildren();
     list.append(...page.records.map(recordRow));
     older.hidden = !page.next;
-    note.textContent = list.children.length > 0 ? "" : "Nothing found.";
+    note.textContent = list.children.length > 0 ? "" : t("Nothing found.");
     return undefined;
   }
 
   await load(next);
-  return [form({ name: "audit", verb: "Find" }, [field], () => load({ name: field.value })), list, note, older];
+  return [form({ name: "audit", verb: t("Find") }, [field], () => load({ name: field.value })), list, note, older];
 }

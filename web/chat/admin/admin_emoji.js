@@ -6,15 +6,16 @@ import { ask } from "../model/state.js";
 import { confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { pictureOf } from "../widgets/own_emoji.js";
+import { t } from "../text/language.js";
 
 const PIXELS = 128;
 const BYTES_MAX = 512 * 1024;
 
 /** A large picture is scaled down, unless it may move. @param {File} file @returns {Promise<Blob>} */
 async function small(file) {
-  const bitmap = await createImageBitmap(file).catch(() => Promise.reject(new Error("Choose a PNG, GIF, JPEG or WebP picture.")));
+  const bitmap = await createImageBitmap(file).catch(() => Promise.reject(new Error(t("Choose a PNG, GIF, JPEG or WebP picture."))));
   if (["image/gif", "image/webp"].includes(file.type) && file.size <= BYTES_MAX) return file;
-  if (file.type === "image/gif") throw new Error("A GIF may have at most 512 KiB.");
+  if (file.type === "image/gif") throw new Error(t("A GIF may have at most 512 KiB."));
   const scale = Math.min(1, PIXELS / Math.max(bitmap.width, bitmap.height));
   const canvas = new OffscreenCanvas(Math.ceil(bitmap.width * scale), Math.ceil(bitmap.height * scale));
   const pen = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
@@ -33,15 +34,15 @@ export function emojiView(admin) {
     const words = picture.files?.[0]?.name.replace(/\.\w+$/, "").match(/[\p{Alphabetic}\p{M}\p{N}_+'-]+/gu) ?? [];
     name.value ||= words.join("-");
   };
-  const add = form({ name: "add-emoji", verb: "Add", className: "primary" }, [labelled("Picture", picture), labelled("Name", name)], async () => {
+  const add = form({ name: "add-emoji", verb: t("Add"), className: "primary" }, [labelled(t("Picture"), picture), labelled(t("Name"), name)], async () => {
     const [file] = picture.files ?? [];
     const emoji = `:${name.value.trim().normalize().toLowerCase().replace(/^:|:$/g, "").replace(/\s+/g, "-")}:`;
-    if (!home.emoji.has(emoji) || (await confirmed(`Replace the picture of ${emoji}?`, "Replace"))) await change(emoji, await uploaded("emoji", await small(file)));
+    if (!home.emoji.has(emoji) || (await confirmed(t("Replace the picture of {{emoji}}?", { emoji }), t("Replace")))) await change(emoji, await uploaded("emoji", await small(file)));
     return undefined;
   });
-  const rows = [...home.emoji.keys()].map((emoji) => element("li", {}, form({ name: "remove-emoji", verb: "Remove" }, [element("p", {}, pictureOf(emoji, true), ` ${emoji}`)], async () => {
-    if (await confirmed(`Remove ${emoji}? Messages and reactions then show its name.`, "Remove")) await change(emoji, 0);
+  const rows = [...home.emoji.keys()].map((emoji) => element("li", {}, form({ name: "remove-emoji", verb: t("Remove") }, [element("p", {}, pictureOf(emoji, true), ` ${emoji}`)], async () => {
+    if (await confirmed(t("Remove {{emoji}}? Messages and reactions then show its name.", { emoji }), t("Remove"))) await change(emoji, 0);
     return undefined;
   })));
-  return [add, hint("Everybody can use these in messages and reactions."), element("ul", { className: "rows" }, ...rows)];
+  return [add, hint(t("Everybody can use these in messages and reactions.")), element("ul", { className: "rows" }, ...rows)];
 }

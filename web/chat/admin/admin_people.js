@@ -13,6 +13,7 @@ import { chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { localAdvice } from "./admin_team.js";
 import { factorForms } from "./admin_factor.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {import("./admin.js").Administration} Administration
@@ -21,19 +22,26 @@ import { factorForms } from "./admin_factor.js";
 
 const INVITATION_MS = 7 * 24 * 60 * 60 * 1000;
 const ROLES = {
-  guest: "Guest: only public rooms",
-  member: "Member: also private rooms",
-  moderator: "Moderator: manages rooms",
-  admin: "Admin: manages everything",
+  guest: t("Guest: only public rooms"),
+  member: t("Member: also private rooms"),
+  moderator: t("Moderator: manages rooms"),
+  admin: t("Admin: manages everything"),
+};
+const NEW_ROLES = {
+  restricted: t("The role is restricted guest now."),
+  guest: t("The role is guest now."),
+  member: t("The role is member now."),
+  moderator: t("The role is moderator now."),
+  admin: t("The role is admin now."),
 };
 
 // A server of version 0.3 would ignore the flag, and make an ordinary guest.
-const roles = () => ({ ...(chat.session.hasMembers && { restricted: "Restricted guest: only rooms it is invited to" }), ...ROLES });
+const roles = () => ({ ...(chat.session.hasMembers && { restricted: t("Restricted guest: only rooms it is invited to") }), ...ROLES });
 const roleOf = (person) => (person.restricted ? "restricted" : person.role);
 
 // The fields of ACCOUNT for a choice of `roles`. The page may have moved to an older server since it was offered.
 function fieldsOf(role) {
-  if (!(role in roles())) throw new Error("This server has no restricted guests yet.");
+  if (!(role in roles())) throw new Error(t("This server has no restricted guests yet."));
   return role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined };
 }
 
@@ -49,14 +57,14 @@ async function unused(admin, name) {
 async function isAnotherPerson(admin, realName) {
   const { people = [] } = realName ? await admin.ask("ROSTER", { query: realName }).catch(() => ({})) : {};
   const same = people.find((person) => person.display_name?.toLowerCase() === realName.toLowerCase());
-  const advice = "For a new link, open that account under People, and choose “Reset password”.";
-  return !same || confirmed(`${isolated(realName)} already has the account @${same.name}. ${advice}`, "Invite another person with this name");
+  const advice = t("For a new link, open that account under People, and choose “Reset password”.");
+  return !same || confirmed(`${t("{{name}} already has the account {{user}}.", { name: isolated(realName), user: `@${same.name}` })} ${advice}`, t("Invite another person with this name"));
 }
 
 // Makes the `change` of an account with a new invitation as its login, and resolves to the link. The servers get only a hash.
 async function invite(admin, change) {
   const token = await newToken();
-  if (!token) throw new Error("Invitations need a page with https. `roundtable user` makes them, too.");
+  if (!token) throw new Error(t("Invitations need a page with https. `roundtable user` makes them, too."));
   try {
     await admin.ask("ACCOUNT", { ...change, login: { invitation: { id: token.id, lasts_ms: INVITATION_MS } } });
   } catch (error) {
@@ -68,9 +76,9 @@ async function invite(admin, change) {
 }
 
 function showLink(admin, { name, realName }, link, ...more) {
-  const copy = copyForm(`The link for ${realName ? isolated(realName) : `@${name}`}`, link);
-  const about = hint(`With it, the person chooses a password. It works once, within 7 days, and is shown only now.${localAdvice()}`);
-  admin.sheet.show("Send this link", () => [copy, about, ...more], () => admin.showPeople());
+  const copy = copyForm(t("The link for {{name}}", { name: realName ? isolated(realName) : `@${name}` }), link);
+  const about = hint(t("With it, the person chooses a password. It works once, within 7 days, and is shown only now.") + localAdvice());
+  admin.sheet.show(t("Send this link"), () => [copy, about, ...more], () => admin.showPeople());
   invitationPart(admin.ask, name).then((part) => about.after(...part));
 }
 
@@ -84,22 +92,22 @@ export function invitationView(admin, typed, room) {
   const names = new NameFields(full, undefined, (name) => unused(admin, name));
   names.reset(typed);
   const role = choice("role", roles(), "member");
-  const fields = [labelled("Full name", full), labelled("User name, for logins and @mentions", names.user), labelled("Role", role)];
+  const fields = [labelled(t("Full name"), full), labelled(t("User name, for logins and @mentions"), names.user), labelled(t("Role"), role)];
   const work = async () => {
     const person = await names.read();
     const { name } = person;
     const free = await unused(admin, name);
-    if (free !== name) throw new Error(`@${name} is taken. @${free} is free.`);
+    if (free !== name) throw new Error(t("{{taken}} is taken. {{free}} is free.", { taken: `@${name}`, free: `@${free}` }));
     if (!(await mayHideGroup(name)) || !(await isAnotherPerson(admin, person.realName))) return;
     const link = await invite(admin, { kind: "add", name, ...fieldsOf(role.value) });
     // The link must be shown even if the rest is refused. A restricted guest gets no default rooms.
     const faults = [await saveRealName(admin.ask, person)];
     const needsRoom = room && (!room.listing?.default || role.value === "restricted");
-    if (needsRoom) await admin.ask("INVITE", { user: name }, room.id).catch(({ reason }) => faults.push(`Not invited to ${room.title}: ${reason}.`));
+    if (needsRoom) await admin.ask("INVITE", { user: name }, room.id).catch(({ reason }) => faults.push(t("Not invited to {{room}}: {{reason}}.", { room: room.title, reason })));
     showLink(admin, person, link, ...faults.filter(Boolean).map((fault) => element("p", { className: "error" }, fault)));
   };
-  const many = home.isKept ? [button("Make one link for many people", () => admin.showLinkForMany(), "quiet")] : [];
-  return [form({ name: "invite", verb: "Make the invitation", className: "primary" }, fields, work), ...many];
+  const many = home.isKept ? [button(t("Make one link for many people"), () => admin.showLinkForMany(), "quiet")] : [];
+  return [form({ name: "invite", verb: t("Make the invitation"), className: "primary" }, fields, work), ...many];
 }
 
 /**
@@ -111,45 +119,45 @@ export async function personView(admin, person) {
   await delivery.refresh();
   const forms = [delivery.line, displayNameForm(admin.ask, person), roleForm(admin, person)];
   // Both would end the admin's own session at once.
-  return person.name === admin.me ? forms : [...forms, element("h3", {}, "Login"), ...(await factorForms(admin.ask, person.name)), resetForm(admin, person), disableForm(admin, person)];
+  return person.name === admin.me ? forms : [...forms, element("h3", {}, t("Login")), ...(await factorForms(admin.ask, person.name)), resetForm(admin, person), disableForm(admin, person)];
 }
 
 function roleForm(admin, person) {
   const { name } = person;
   const role = choice("role", roles(), roleOf(person));
-  return form({ name: "role", verb: "Save" }, [labelled("Role", role)], async () => {
+  return form({ name: "role", verb: t("Save") }, [labelled(t("Role"), role)], async () => {
     const resigns = name === admin.me && role.value !== "admin";
     const question = [
-      resigns && "Give up your role? Only another admin or an operator can give it back.",
-      role.value === "admin" && `Make @${name} an admin? Admins manage all accounts, and can read private rooms.`,
-      role.value === "guest" && `Make @${name} a guest? Guests cannot be in private rooms.`,
-      role.value === "restricted" && `Make @${name} a restricted guest? It sees only the rooms to which it is invited, and their members.`,
+      resigns && t("Give up your role? Only another admin or an operator can give it back."),
+      role.value === "admin" && t("Make {{user}} an admin? Admins manage all accounts, and can read private rooms.", { user: `@${name}` }),
+      role.value === "guest" && t("Make {{user}} a guest? Guests cannot be in private rooms.", { user: `@${name}` }),
+      role.value === "restricted" && t("Make {{user}} a restricted guest? It sees only the rooms to which it is invited, and their members.", { user: `@${name}` }),
     ].find(Boolean);
-    if (question && role.value !== roleOf(person) && !(await confirmed(question, "Change the role"))) return undefined;
+    if (question && role.value !== roleOf(person) && !(await confirmed(question, t("Change the role")))) return undefined;
     await admin.ask("ACCOUNT", { kind: "role", name, ...fieldsOf(role.value) });
     Object.assign(person, fieldsOf(role.value));
     if (resigns) admin.sheet.dialog.close();
-    return `The role is ${person.restricted ? "restricted guest" : role.value} now.`;
+    return NEW_ROLES[roleOf(person)];
   });
 }
 
 function resetForm(admin, { name }) {
-  return form({ name: "reset", verb: "Reset password" }, [hint("Makes a link with which the person chooses a new password.")], async () => {
-    if (!(await confirmed(`Reset the password of @${name}? It stops working, and all devices are logged out.`, "Reset password"))) return;
+  return form({ name: "reset", verb: t("Reset password") }, [hint(t("Makes a link with which the person chooses a new password."))], async () => {
+    if (!(await confirmed(t("Reset the password of {{user}}? It stops working, and all devices are logged out.", { user: `@${name}` }), t("Reset password")))) return;
     showLink(admin, { name }, await invite(admin, { kind: "reset", name }));
   });
 }
 
 function disableForm(admin, person) {
   const { name } = person;
-  const verb = () => (person.disabled ? "Enable account" : "Disable account");
-  const made = form({ name: "disable", verb: verb() }, [hint("A disabled account cannot log in. Its messages stay.")], async () => {
+  const verb = () => (person.disabled ? t("Enable account") : t("Disable account"));
+  const made = form({ name: "disable", verb: verb() }, [hint(t("A disabled account cannot log in. Its messages stay."))], async () => {
     const disabled = !person.disabled;
-    if (disabled && !(await confirmed(`Disable @${name}? All its sessions end now.`, "Disable account"))) return undefined;
+    if (disabled && !(await confirmed(t("Disable {{user}}? All its sessions end now.", { user: `@${name}` }), t("Disable account")))) return undefined;
     await admin.ask("ACCOUNT", { kind: "disable", name, disabled });
     person.disabled = disabled;
     made.querySelector("button").textContent = verb();
-    return `The account is ${disabled ? "disabled" : "enabled"}.`;
+    return disabled ? t("The account is disabled.") : t("The account is enabled.");
   });
   return made;
 }

@@ -7,24 +7,25 @@ import { newToken } from "../session/errands.js";
 import { ofAll } from "../model/memory.js";
 import { ask, chat } from "../model/state.js";
 import { shortTime } from "../text/times.js";
+import { t, tn } from "../text/language.js";
 
-const DAYS = { 1: "1 day", 7: "7 days", 30: "30 days", 90: "90 days" };
+const DAYS = Object.fromEntries([1, 7, 30, 90].map((count) => [count, tn("{{count}} day", "{{count}} days", { count })]));
 
 const isLocal = () => /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(chatUrl()).hostname);
 
 /** A further sentence below a link, if no other computer can open that link. */
-export const localAdvice = () => (isLocal() ? " This chat can be reached only from this computer: open the link in another browser, or in a private window." : "");
+export const localAdvice = () => (isLocal() ? ` ${t("This chat can be reached only from this computer: open the link in another browser, or in a private window.")}` : "");
 
 /** @param {import("./admin.js").Administration} admin */
 export function linkForm(admin) {
   const days = choice("days", DAYS, "7");
   const uses = element("input", { name: "uses", type: "number", min: 1, max: 10_000, value: 50, required: true });
-  return form({ name: "invite-many", verb: "Make the link", className: "primary" }, [labelled("It works for", days), labelled("Number of people", uses)], async () => {
+  return form({ name: "invite-many", verb: t("Make the link"), className: "primary" }, [labelled(t("It works for"), days), labelled(t("Number of people"), uses)], async () => {
     const token = await newToken();
-    if (!token) throw new Error("Invitations need a page with https.");
+    if (!token) throw new Error(t("Invitations need a page with https."));
     await admin.ask("TEAM", { kind: "invite", id: token.id, lasts_ms: Number(days.value) * 86_400_000, uses: uses.valueAsNumber });
-    const copy = copyForm("The link for your team", `${chatUrl()}#invitation=:${token.text}`);
-    admin.sheet.show("Send this link", () => [copy, hint(`Anybody who has it can become a member. It is shown only now.${localAdvice()}`)], () => admin.showTeam());
+    const copy = copyForm(t("The link for your team"), `${chatUrl()}#invitation=:${token.text}`);
+    admin.sheet.show(t("Send this link"), () => [copy, hint(t("Anybody who has it can become a member. It is shown only now.") + localAdvice())], () => admin.showTeam());
     return undefined;
   });
 }
@@ -32,21 +33,21 @@ export function linkForm(admin) {
 /** @param {string} team its present name @param {() => void} [done] for a dialog that has only this form */
 export function namingForm(team, done) {
   const name = element("input", { name: "team", dir: "auto", autocomplete: "off", autofocus: Boolean(done), maxLength: 100, value: team, placeholder: "Roundtable" });
-  const save = () => ask("TEAM", { kind: "name", name: name.value }).then(done).then(() => "The name is saved.");
-  return form({ name: "team", verb: "Save", className: done ? "primary" : "plain" }, [labelled("Name of the team", name)], save);
+  const save = () => ask("TEAM", { kind: "name", name: name.value }).then(done).then(() => t("The name is saved."));
+  return form({ name: "team", verb: t("Save"), className: done ? "primary" : "plain" }, [labelled(t("Name of the team"), name)], save);
 }
 
 export function importView() {
   const [{ address = location.host } = {}] = ofAll().servers?.filter((/** @type {{id: string}} */ { id }) => id === chat.session?.server) ?? [];
   return [
-    element("p", {}, "An import brings your people, rooms, messages and files. Skip this step if your team begins here."),
-    element("h3", {}, "1. Get an export"),
-    hint("In Slack, an owner opens the workspace’s settings, and chooses “Import/Export Data”. In Mattermost, an admin runs “mmctl export create”."),
-    element("h3", {}, "2. Try it in a terminal"),
-    hint(`For Mattermost, write mattermost in place of slack. ${isLocal() ? "After “make chat”, write target/debug/roundtable in place of roundtable." : "If the cluster has a key, add --key-file."}`),
+    element("p", {}, t("An import brings your people, rooms, messages and files. Skip this step if your team begins here.")),
+    element("h3", {}, t("1. Get an export")),
+    hint(t("In Slack, an owner opens the workspace’s settings, and chooses “Import/Export Data”. In Mattermost, an admin runs “mmctl export create”.")),
+    element("h3", {}, t("2. Try it in a terminal")),
+    hint(`${t("For Mattermost, write mattermost in place of slack.")} ${isLocal() ? t("After “make chat”, write target/debug/roundtable in place of roundtable.") : t("If the cluster has a key, add --key-file.")}`),
     command(`roundtable import slack export.zip --connect ${address} --dry-run`),
-    element("h3", {}, "3. Import it"),
-    hint("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files. If you are anna in the export and admin here, add --same anna=admin, and likewise for others who already have an account."),
+    element("h3", {}, t("3. Import it")),
+    hint(t("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files. If you are anna in the export and admin here, add --same anna=admin, and likewise for others who already have an account.")),
   ];
 }
 
@@ -54,19 +55,21 @@ export function importView() {
 export async function teamView(admin) {
   const { team, meeting = "", invitations = {} } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
-  const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? "Rooms now have a button for calls." : "Calls are turned off."));
+  const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
-    const about = element("p", {}, `Used by ${used} of ${uses}`, element("small", {}, `Until ${shortTime(end)}${by ? ` · made by @${by}` : ""}`));
-    return element("li", {}, form({ name: "revoke", verb: "Revoke" }, [about], async () => {
-      if (await confirmed("Revoke this link? Those who have used it keep their accounts.", "Revoke")) await ask("TEAM", { kind: "revoke", id }).then(() => admin.showTeam());
+    const time = shortTime(end);
+    const note = by ? t("Until {{time}} · made by {{user}}", { time, user: `@${by}` }) : t("Until {{time}}", { time });
+    const about = element("p", {}, t("Used by {{used}} of {{limit}}", { used, limit: uses }), element("small", {}, note));
+    return element("li", {}, form({ name: "revoke", verb: t("Revoke") }, [about], async () => {
+      if (await confirmed(t("Revoke this link? Those who have used it keep their accounts."), t("Revoke"))) await ask("TEAM", { kind: "revoke", id }).then(() => admin.showTeam());
       return undefined;
     }));
   });
   return [
     namingForm(team),
-    form({ name: "meeting", verb: "Save" }, [labelled("Meeting service for calls", url)], saveMeeting),
-    button("Import history", () => admin.showImport(), "quiet"),
-    element("h3", {}, "One invitation link for many"),
+    form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
+    button(t("Import history"), () => admin.showImport(), "quiet"),
+    element("h3", {}, t("One invitation link for many")),
     linkForm(admin),
     element("ul", { className: "rows" }, ...rows),
   ];
