@@ -119,6 +119,8 @@ class Dialogs(Case):
         outcome(page, "invite", "@li-lei is taken")
         page.screenshot("invite")
         fill(page, "invite", user="", full="李雷 <b>")
+        outcome(page, "invite", "choose a user name")
+        fill(page, "invite", user="li-lei-b")
         link = self.link()
         self.assertRegex(link, re.escape(self.servers.url()) + "#invitation=li-lei-b:rt-[0-9a-f]{32}$")
         fill(page, "copy")

@@ -9,17 +9,20 @@ const PROPOSAL_MS = 2000;
 const DISPLAY_NAME_BYTES_MAX = 200;
 export const NAME_MAX = 32;
 
+/** Whether `text` has letters whose reading depends on the language: 山田 is Yamada or Shantian, and Arabic omits its vowels. @param {string} text */
+export const hasSeveralReadings = (text) => /[\p{sc=Han}\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}]/u.test(text);
+
 /** @param {string} text @returns {string | undefined} the user name, if `text` is one apart from its case and an @ */
 export const asUserName = (text) => [text.trim().replace(/^@/, "").toLowerCase()].find(isName);
 
 /**
- * The user name for `realName`. The page's server knows all scripts. Without that server, only Latin letters count.
+ * The user name for `realName`. The page's server knows many scripts. Without that server, only Latin letters count.
  * @param {string} realName
  * @returns {Promise<string>} empty if no user name was found
  */
 export async function proposal(realName) {
   const plain = asUserName(realName);
-  if (plain || realName.trim() === "") return plain ?? "";
+  if (plain || realName.trim() === "" || hasSeveralReadings(realName)) return plain ?? "";
   try {
     const answer = await fetch(`user-name/${hex(new TextEncoder().encode(realName))}`, { signal: AbortSignal.timeout(PROPOSAL_MS) });
     if (answer.ok) return (await answer.text()).trim();
@@ -76,8 +79,23 @@ export class NameFields {
   async read() {
     const realName = displayNameIn(this.real);
     await (this.#proposing ?? this.#propose());
+    if (realName && !this.user.value && this.user.offsetParent) {
+      this.user.focus();
+      throw new Error(t("Please choose a user name, with the letters a-z."));
+    }
     const name = checkedUserName(this.user.value);
     return { name, realName: realName.replace(/^@/, "") === name ? "" : realName };
+  }
+
+  /** What the user has typed, without a proposal. */
+  get typed() {
+    return { real: this.real.value, user: this.user.value === this.#proposed ? "" : this.user.value };
+  }
+
+  set typed({ real, user }) {
+    this.real.value = real;
+    if (!this.user.readOnly) this.user.value = user;
+    this.#proposing = this.#propose();
   }
 
   /** @param {string} real @param {string} [user] a user name that cannot be changed */

@@ -2,12 +2,14 @@
 
 import { linkIn } from "../messages/jump.js";
 import { teamName } from "../model/home.js";
+import { keepForTab, ofTab } from "../model/memory.js";
 import { askStatus } from "../session/dial.js";
 import { $ } from "../widgets/dom.js";
 import { facts } from "../session/served.js";
+import { offerLanguages } from "./language_choice.js";
 import { showHowToGetAccount } from "./no_account.js";
 import { offerSignOn } from "./sign_on.js";
-import { NameFields, asUserName, checkedUserName } from "./user_name.js";
+import { NameFields, asUserName, checkedUserName, hasSeveralReadings } from "./user_name.js";
 import { formatList, t, tc, tn } from "../text/language.js";
 
 const NAMED_MAX = 3;
@@ -19,13 +21,20 @@ export class Welcome {
   // The invitation for which a password is chosen now.
   #invitation;
   #names = new NameFields($("name"), $("user-name"));
+  // Whether a login has failed because its real name gives no user name.
+  #asksUserName = false;
 
   // `submit({name, typed, realName, password, chosen})` begins a session; `chosen` is a new password, if `password` is an invitation.
   // `typed` is the text from which a login's user name was derived.
   constructor(submit) {
     $("use-password").onclick = () => this.#ask("password");
     $("no-account").onclick = showHowToGetAccount;
-    $("name").oninput = () => this.#showUserName();
+    $("name").oninput = () => {
+      this.#asksUserName = false;
+      this.#showUserName();
+    };
+    // Passwords are never stored.
+    offerLanguages("welcome-language", () => keepForTab({ form: { names: this.#names.typed, asks: $("welcome").dataset.asks } }));
     $("welcome-form").onsubmit = async (event) => {
       event.preventDefault();
       if (!this.#invitation && hasAddress() && !$("password").value) return this.#ask("password");
@@ -42,6 +51,8 @@ export class Welcome {
   async #read() {
     const [typed, password] = [$("name").value.trim(), $("password").value || undefined];
     if (!this.#hasRealName()) return { name: asUserName(typed) ?? (password ? typed : checkedUserName(typed)), password };
+    // An account from the first release may have this very name.
+    if (password && !this.#invitation && this.#lacksUserName() && !this.#asksUserName) return { name: typed, password };
     const names = await this.#names.read();
     if (!this.#invitation) return { ...names, typed, password };
     const chosen = $("new-password").value;
@@ -56,9 +67,13 @@ export class Welcome {
     return Boolean(this.#invitation) || !(typed === "" || hasAddress() || asUserName(typed));
   }
 
-  // A login never gets the second field: Tab would lead there, and the password would be typed in plain view.
+  #lacksUserName() {
+    return this.#hasRealName() && hasSeveralReadings($("name").value) && !$("user-name").value;
+  }
+
+  // A login gets the second field only with the focus: Tab would lead there, and the password would be typed in plain view.
   #showUserName() {
-    $("user-part").hidden = !this.#hasRealName() || $("welcome").dataset.asks === "password";
+    $("user-part").hidden = !this.#hasRealName() || ($("welcome").dataset.asks === "password" && !this.#asksUserName);
   }
 
   // Shows the form. If a session ended, also shows the reason.
@@ -72,11 +87,21 @@ export class Welcome {
     // After a refusal, a real name stays as it was typed.
     const isTyped = !$("welcome").hidden && this.#hasRealName() && !$("user-name").readOnly && name === asUserName($("user-name").value);
     if (!this.#invitation && !isTyped) this.#names.reset(name);
+    const { form } = ofTab();
+    if (form) {
+      this.#names.typed = form.names;
+      keepForTab({ form: undefined });
+    }
+    const needsUserName = ["WRONG_PASSWORD", "INVALID_NAME"].includes(code) && !this.#invitation && this.#lacksUserName();
+    this.#asksUserName ||= needsUserName;
     if (this.#invitation) this.#ask("new");
-    else if (wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");
+    else if (form?.asks === "password" || wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");
     else this.#ask("name");
     // The form itself says that a password is needed.
     this.#refuse(code === "PASSWORD_NEEDED" && facts.guests === "no" && !isLoggedOut ? "" : reason, siteUrl);
+    if (!needsUserName) return;
+    this.#refuse(t("Please type your user name, too. It has the letters a-z."));
+    $("user-name").focus();
   }
 
   // Lets the account `name` choose a password with the invitation `code`. An invitation for many has no name.
@@ -102,6 +127,7 @@ export class Welcome {
   hide() {
     $("welcome").hidden = true;
     this.#invitation = undefined;
+    this.#asksUserName = false;
     this.#names.reset("");
     for (const id of ["password", "new-password", "new-again"]) $(id).value = "";
   }

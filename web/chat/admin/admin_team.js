@@ -1,5 +1,6 @@
 // The view in which an admin names the team and its meeting service, and manages the invitation links for many. Also the steps of an import.
 
+import { languageOptions } from "../account/language_choice.js";
 import { chatUrl } from "../model/chat_url.js";
 import { button, choice, command, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -7,7 +8,7 @@ import { newToken } from "../session/errands.js";
 import { ofAll } from "../model/memory.js";
 import { ask, chat } from "../model/state.js";
 import { shortTime } from "../text/times.js";
-import { t, tn } from "../text/language.js";
+import { t, tc, tn } from "../text/language.js";
 
 const DAYS = Object.fromEntries([1, 7, 30, 90].map((count) => [count, tn("{{count}} day", "{{count}} days", { count })]));
 
@@ -37,6 +38,13 @@ export function namingForm(team, done) {
   return form({ name: "team", verb: t("Save"), className: done ? "primary" : "plain" }, [labelled(t("Name of the team"), name)], save);
 }
 
+/** @param {string} [tag] the team's present language */
+function languageForm(tag) {
+  const select = element("select", { name: "language" }, ...languageOptions(tc("the team's language", "Not set"), tag));
+  const save = () => ask("TEAM", { kind: "language", language: select.value }).then(() => t("The language is saved."));
+  return form({ name: "team-language", verb: t("Save") }, [labelled(t("Language of the team, for invitation mails"), select)], save);
+}
+
 export function importView() {
   const [{ address = location.host } = {}] = ofAll().servers?.filter((/** @type {{id: string}} */ { id }) => id === chat.session?.server) ?? [];
   return [
@@ -53,7 +61,7 @@ export function importView() {
 
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
-  const { team, meeting = "", invitations = {} } = await ask("HOME");
+  const { team, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -67,6 +75,8 @@ export async function teamView(admin) {
   });
   return [
     namingForm(team),
+    // While an older server is a member, no account has a language, and the team cannot have one.
+    ...(ownLanguage === undefined ? [] : [languageForm(teamLanguage)]),
     form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
     button(t("Import history"), () => admin.showImport(), "quiet"),
     element("h3", {}, t("One invitation link for many")),

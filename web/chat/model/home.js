@@ -34,6 +34,8 @@ const fresh = () => ({
   card: {},
   /** @type {Set<number>} */
   saved: new Set(),
+  /** Gets the first answer of a session, and no later one. @type {((answer: object) => void) | undefined} */
+  onFirstAnswer: undefined,
   refresher: new Refresher(load),
 });
 
@@ -50,6 +52,7 @@ async function load() {
   if (!answer) return;
   const { team, card, saved, groups = {}, meeting = "" } = answer;
   learnTeam(team);
+  if (home.version === 0) home.onFirstAnswer?.(answer);
   Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;

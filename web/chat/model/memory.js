@@ -48,11 +48,11 @@ export const isAllStored = () => unstored.size === 0;
 // A map from stored pairs. It is empty if an earlier version stored another format.
 export const pairs = (kept) => new Map(Array.isArray(kept) ? kept : []);
 
-// {slot: the key of this tab's session}
+// {slot: the key of this tab's session, unsentLanguage: {tag, user}, form: what was typed on the login page before a reload}
 export const ofTab = () => read("sessionStorage", TAB);
-export const keepForTab = (value) => write("sessionStorage", TAB, value);
+export const keepForTab = (changes) => write("sessionStorage", TAB, { ...ofTab(), ...changes });
 
-// {name, stays: join at once next time, servers, theme, notify}
+// {name, stays: join at once next time, servers, theme, language, notify}
 export const ofAll = () => load(ALL);
 export const keepForAll = (changes) => store(ALL, { ...ofAll(), ...changes });
 

@@ -36,10 +36,12 @@ async function fetchTexts(tag) {
   }
 }
 
-/** Puts the person's chosen language in use, or else the browser's. */
+/** The tag of the person's chosen language, or else of the browser's. */
+export const wantedLanguage = () => bestLanguage([ofAll().language ?? "", ...navigator.languages], LANGUAGES) ?? ENGLISH;
+
+/** Puts the wanted language in use. */
 export async function loadLanguage() {
-  const chosen = ofAll().language;
-  const tag = bestLanguage(chosen ? [chosen, ...navigator.languages] : navigator.languages, LANGUAGES) ?? ENGLISH;
+  const [chosen, tag] = [ofAll().language, wantedLanguage()];
   const texts = tag === ENGLISH ? {} : await fetchTexts(tag);
   if (!texts) return;
   // English is also the fallback, and then dates follow the browser.

@@ -1,5 +1,6 @@
 // The user's name in the foot of the sidebar, and the menu behind it.
 
+import { offerLanguages } from "../account/language_choice.js";
 import { home, isQuiet, statusOf } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { changed, chat, knowsServers } from "../model/state.js";
@@ -35,6 +36,7 @@ export function offerOwnMenu({ changePassword, leave }) {
   offerNotifications($("notifications"), () => keepPush(true).then(changed));
   offerSound($("sound"));
   offerThemes($("theme-switch"));
+  offerLanguages("own-language");
 }
 
 /** Call it for each frame. */
