@@ -44,9 +44,8 @@ function keepChoice(tag) {
   for (const select of selects) select.value = bestLanguage([tag], LANGUAGES) ?? "";
 }
 
-/** Sends the tab's unsent choice to the account. After a refusal, the next page load tries again. */
-async function sendChoice() {
-  const { tag } = ofTab().unsentLanguage;
+/** Sends the tab's unsent choice to the account. After a refusal, the next page load tries again. @param {string} tag */
+async function sendChoice(tag) {
   if (ofAccount.language === undefined) return;
   try {
     await ask("PROFILE", { language: tag });
@@ -67,7 +66,7 @@ async function choose(tag, beforeReload) {
     location.reload();
     return;
   }
-  if (chat.session) sendChoice();
+  if (chat.session) sendChoice(tag);
   if (isOther && !isAllStored()) new Sheet(t("Language")).show(t("Language"), () => [hint(t("Another language needs a browser that lets this page store data."))]);
 }
 
@@ -100,7 +99,7 @@ export async function settleLanguage(stored) {
   keepForTab({ unsentLanguage: isOwn ? { tag: unsent.tag, user: session.name } : undefined });
   const ofBrowser = bestLanguage(navigator.languages, LANGUAGES) ?? "";
   if ((stored.browser_language ?? ofBrowser) !== ofBrowser) ask("PROFILE", { browser_language: ofBrowser }).catch(() => {});
-  if (isOwn) await sendChoice();
+  if (isOwn) await sendChoice(unsent.tag);
   else if (stored.language !== undefined) {
     keepChoice(stored.language);
     reloadForAccount(session);

@@ -10,7 +10,7 @@ import { offerLanguages } from "./language_choice.js";
 import { showHowToGetAccount } from "./no_account.js";
 import { offerSignOn } from "./sign_on.js";
 import { NameFields, asUserName, checkedUserName, hasSeveralReadings } from "./user_name.js";
-import { formatList, t, tc, tn } from "../text/language.js";
+import { asSentence, formatList, t, tc, tn } from "../text/language.js";
 
 const NAMED_MAX = 3;
 const PASSWORD_MIN = 8;
@@ -135,7 +135,7 @@ export class Welcome {
   // `url` is the site to which the account belongs, if that is another one. It becomes a link, at the end unless the text names it.
   #refuse(reason, url) {
     const [words, rest = ""] = url ? (reason.includes(url) ? reason : `${reason} `).split(url) : [reason];
-    $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
+    $("welcome-error").textContent = words && asSentence(reason).charAt(0) + words.slice(1);
     if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (this.#invitation || linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }), rest);
   }
 
