@@ -1,11 +1,16 @@
 """Which files of web/ a server sends, and from where."""
 
+import json
 import shutil
+import unittest
 import urllib.error
 from unittest import mock
 
-from tests.harness.browser import DIRECT, Case
+from tests.harness.browser import DIRECT, IS_CHROMIUM, Case
 from tests.harness.servers import ENV, ROOT
+
+KEPT_LANGUAGES = """return caches.keys().then((names) => Promise.all(names.map(async (name) => (await caches.open(name)).keys())))
+    .then((kept) => kept.flat().map(({ url }) => url).filter((url) => url.includes('/languages/')))"""
 
 
 def append(file, text):
@@ -25,7 +30,8 @@ class PageFiles(Case):
         """A copy of web/, and the address of a server whose ROUNDTABLE_PAGE_FOLDER is the folder `name` in that copy."""
         web = shutil.copytree(ROOT / "web", self.folder() / "web")
         with mock.patch.dict(ENV, ROUNDTABLE_PAGE_FOLDER=str(web / name)):
-            return web, self.cluster(["127.0.0.1"]).url()
+            self.servers = self.cluster(["127.0.0.1"])
+        return web, self.servers.url()
 
     def test_a_reload_shows_an_edit_and_a_new_script(self):
         web, url = self.serve(".")
@@ -41,6 +47,30 @@ class PageFiles(Case):
         page.until("the edit runs", lambda: page.js("return window.edited"))
         for path in ("README.md", "jsconfig.json", "package.json", "tests/session.test.js", "certificate/index.html"):
             self.assertEqual(fetched(url + path), 404, path)
+
+    @unittest.skipUnless(IS_CHROMIUM, "needs DevTools")
+    def test_the_page_opens_in_its_language_without_a_server_also_after_an_upgrade(self):
+        web, url = self.serve(".")
+        page = self.browser("about:blank")
+        page.devtools("Emulation.setUserAgentOverride", userAgent=page.js("return navigator.userAgent"), acceptLanguage="de-AT")
+        (web / "languages/fr.json").write_text("{}")
+
+        def keeps_only_the_current_german():
+            script = page.js("return document.scripts[0].src")
+            return page.js(KEPT_LANGUAGES) == [script.replace("chat/bundle.js", "languages/de.json")]
+
+        for label in ("Konto anlegen", "Zugang erhalten"):
+            (web / "languages/de.json").write_text(json.dumps({"How do I get an account?": label}))
+            # The server reads the files, which makes a new version.
+            fetched(url)
+            page.go(url)
+            page.wait_for("#no-account", label)
+            page.until("the worker keeps the language", keeps_only_the_current_german)
+            page.wait_until_installed()
+        self.servers.servers[0].kill()
+        page.devtools("Network.clearBrowserCache")
+        page.reload()
+        page.wait_for("#no-account", "Zugang erhalten")
 
     def test_the_variable_may_name_the_chat_alone(self):
         web, url = self.serve("chat")

@@ -13,9 +13,12 @@ from tests.harness import servers
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.servers import Client, until
 
-# Notes when the list of rooms first has the labels WANTED, in a frame that is drawn.
+# Notes when the list of rooms first has the names, unread counts and badges WANTED, in any language, in a frame that is drawn.
 WATCH = """window.shown = new Promise(function look(resolve) {
-    const labels = [...document.querySelectorAll('#rooms a')].map((link) => link.ariaLabel);
+    const labels = [...document.querySelectorAll('#rooms a')].map((link) => {
+        const [name, unread = ''] = link.ariaLabel.split(', ');
+        return `${name} ${unread.replace(/[^0-9]/g, '')} ${link.lastChild.textContent}`;
+    });
     if (WANTED.every((label) => labels.includes(label))) setTimeout(() => resolve(performance.now()));
     else requestAnimationFrame(() => look(resolve));
 })"""
@@ -40,8 +43,8 @@ class ManyRooms(Case):
         writer.say("@alice that is all", room)
         return writer.ask("HISTORY", room_id=room, content={"last": 1})["content"]["messages"][0]["timestamp"]
 
-    def prepare(self):
-        """A browser that notes when it shows the rooms, and the address of their server."""
+    def prepare(self, language):
+        """A browser that prefers `language` and notes when it shows the rooms, and the address of their server."""
         half = int(os.environ.get("MESSAGES", "5000")) // len(self.ROOMS) // 2
         cluster = self.cluster(["127.0.0.1"])
         [server] = cluster.servers
@@ -53,6 +56,9 @@ class ManyRooms(Case):
         page.log_in("alice", PASSWORD)
         page.say("see you")
         page.wait_until_installed()
+        page.devtools("Emulation.setUserAgentOverride", userAgent=page.js("return navigator.userAgent"), acceptLanguage=language)
+        page.reload()
+        page.wait_for(".body", "see you")
         page.go("about:blank")
         # She has read the first half of every other room.
         read = self.ROOMS[::2]
@@ -67,27 +73,37 @@ class ManyRooms(Case):
                 alice.ask("READ", room_id=room, content={"until": markers[room]})
             # A team does not write a million messages in a minute, so its index is not behind.
             until("the index is built", lambda: not alice.ask("SEARCH", content={"query": "ordinary"})["content"].get("incomplete"), 300)
-        wanted = [f"{room}, {half} unread, 1 mention" if room in read else f"{room}, {2 * half} unread, 2 mentions" for room in self.ROOMS]
+        wanted = [f"{room} {half} @1" if room in read else f"{room} {2 * half} @2" for room in self.ROOMS]
         page.devtools("Page.addScriptToEvaluateOnNewDocument", source=WATCH.replace("WANTED", json.dumps(wanted)))
         return page, cluster.url()
 
-    def test_50_rooms_are_shown_with_their_counts_within_500_ms(self):
-        """With OLD=PROGRAM, that program is measured in turn with this one."""
+    def medians(self, language):
+        """The time of this program. With OLD=PROGRAM, that program is measured in turn with this one, and its time follows."""
         programs = [servers.PROGRAM, *filter(None, [os.environ.get("OLD")])]
         runs = []
         for program in programs:
             with mock.patch.object(servers, "PROGRAM", program):
-                runs.append((*self.prepare(), []))
+                runs.append((*self.prepare(language), []))
         for page, url, times in runs * 15:
             page.go(url)
             times.append(round(page.call("/execute/async", {"script": "window.shown.then(arguments[0])", "args": []})))
             page.wait_for(".body", "see you")
+            if page is runs[0][0]:
+                self.assertEqual(page.js("return document.documentElement.lang"), language)
             page.go("about:blank")
             # The browser's work of closing the page must not count for the next one.
             time.sleep(0.5)
         for program, (*_, times) in zip(programs, runs, strict=True):
-            print(f"{program} shows the rooms after {statistics.median(times)} ms: {times}")
-        self.assertLess(statistics.median(runs[0][2]), 500)
+            print(f"{program} shows the rooms to a browser in {language} after {statistics.median(times)} ms: {times}")
+        return [statistics.median(times) for *_, times in runs]
+
+    def test_50_rooms_are_shown_with_their_counts_within_500_ms(self):
+        self.assertLess(self.medians("en")[0], 500)
+
+    @unittest.skipUnless(os.environ.get("OLD"), "compares with OLD=PROGRAM")
+    def test_german_takes_at_most_a_tenth_longer_than_the_old_program(self):
+        new, old = self.medians("de")
+        self.assertLessEqual(new, 1.1 * old)
 
 
 DRAWN = """(function look() {

@@ -49,7 +49,7 @@ import { Reach } from "./session/reach.js";
 import { Reading } from "./model/reading.js";
 import { LOBBY, Roster, isRoom } from "./model/roster.js";
 import { act, changeUnsent, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
-import { counted } from "./text/text.js";
+import { t, tn } from "./text/language.js";
 import { offerMemberList } from "./shell/member_list.js";
 import { offerOwnMenu } from "./shell/own_menu.js";
 import { addConversation, addRoom } from "./shell/room_list.js";
@@ -98,7 +98,7 @@ function start(slot, password) {
 function onGone(id) {
   search.forget(id);
   if (id !== chat.present.id) return;
-  if (chat.present.listing?.followed) warn(`You are no longer in ${chat.present.title}.`);
+  if (chat.present.listing?.followed) warn(t("You are no longer in {{room}}.", { room: chat.present.title }));
   go.replaceLostRoom();
 }
 
@@ -252,20 +252,20 @@ function onMoved({ from, server, isSlow, resent }) {
   for (const room of chat.rooms.values()) chat.reading.resume(room);
   chat.roster.watchPartners(true);
   settleIn();
-  const again = resent > 0 ? ` ${counted(resent, "message")} went out again.` : "";
+  const again = resent > 0 ? ` ${tn("{{count}} message went out again.", "{{count}} messages went out again.", { count: resent })}` : "";
   if (isSlow) {
-    say(`Messages came faster than this page could read them, so it connected again. No message was lost.${again}`);
+    say(t("Messages came faster than this page could read them, so it connected again. No message was lost.") + again);
     return;
   }
-  const where = from === server || !knowsServers() ? "You are back" : `The connection to ${from} ended. You are on ${server} now`;
-  say(`${where}, and no message was lost.${again}`);
+  if (from === server || !knowsServers()) say(t("You are back, and no message was lost.") + again);
+  else say(t("The connection to {{formerServer}} ended. You are on {{server}} now, and no message was lost.", { formerServer: from, server }) + again);
 }
 
 function onPaused(event) {
   const { host } = event.newUrl ? new URL(event.newUrl) : {};
   if (!isEntered) entrance.ended(event);
-  else if (host) outage.explain("The chat has a new address. Open it, and copy your unsent messages there.", [{ id: host, address: host }]);
-  else outage.explain(`The servers take no messages now: ${event.reason}.`);
+  else if (host) outage.explain(t("The chat has a new address. Open it, and copy your unsent messages there."), [{ id: host, address: host }]);
+  else outage.explain(t("The servers take no messages now: {{reason}}.", { reason: event.reason }));
 }
 
 function onRenamed(name, to) {
@@ -290,10 +290,10 @@ const handlers = {
   online: () => {
     settleIn();
     showSoon();
-    if (isRecovered) warn("The chat was recovered from an earlier copy. Its latest messages may be missing.");
+    if (isRecovered) warn(t("The chat was recovered from an earlier copy. Its latest messages may be missing."));
     isRecovered = false;
   },
-  offline: ({ from }) => outage.begins(knowsServers() ? `${from} does not answer. Trying the other servers.` : "Connecting again…"),
+  offline: ({ from }) => outage.begins(knowsServers() ? t("{{server}} does not answer. Trying the other servers.", { server: from }) : t("Connecting again…")),
   stranded: () => (!isEntered ? entrance.ended({ code: "STRANDED" }) : outage.stranded(chat.session.servers.list.slice(1))),
   paused: onPaused,
   recovered: () => {
@@ -314,8 +314,8 @@ const handlers = {
   refused: ({ reason, chat: unsent }) => {
     if (reason) warn(reason);
     // A refused message says so itself, but its thread or its room may be closed.
-    else if (rootOf(unsent?.text ?? "")) warn(`A reply in ${go.titleOf(unsent.room)} was not sent: ${unsent.failure}. It waits in its thread.`);
-    else if (unsent?.text && unsent.room !== chat.present.id) warn(`A message in ${go.titleOf(unsent.room)} was not sent: ${unsent.failure}.`);
+    else if (rootOf(unsent?.text ?? "")) warn(t("A reply in {{room}} was not sent: {{reason}}. It waits in its thread.", { room: go.titleOf(unsent.room), reason: unsent.failure }));
+    else if (unsent?.text && unsent.room !== chat.present.id) warn(t("A message in {{room}} was not sent: {{reason}}.", { room: go.titleOf(unsent.room), reason: unsent.failure }));
   },
   changed: (event) => {
     if (event.what === "RENAME") onRenamed(event.name, event.content.name);

@@ -1,9 +1,14 @@
 // Keeps a copy of the page, so that it opens while its server is dead and connects to another one. Shows pushed notifications.
 //
-// The server fills in the two constants. So each version of the files is another worker, which replaces the former one and its copy.
+// The server fills in the three constants. So each version of the files is another worker, which replaces the former one and its copy.
 
 const VERSION = "$VERSION";
 const FILES = "$FILES".split(" ");
+const LANGUAGES = "$LANGUAGES".split(" ");
+
+// The page names its language in the worker's address, unless it is English.
+const LANGUAGE = new URLSearchParams(location.search).get("language");
+const LANGUAGE_FILE = LANGUAGES.includes(LANGUAGE) ? `${VERSION}/languages/${LANGUAGE}.json` : undefined;
 
 const PAGE = self.registration.scope;
 const CACHE = `${PAGE} ${VERSION}`;
@@ -15,7 +20,7 @@ async function install() {
   // During an upgrade, a proxy may lead to servers of two versions.
   if (!(await page.clone().text()).includes(VERSION)) throw new Error("the page is of another version");
   const cache = await caches.open(CACHE);
-  await cache.addAll(FILES);
+  await cache.addAll(LANGUAGE_FILE ? [...FILES, LANGUAGE_FILE] : FILES);
   await cache.put(PAGE, page);
   await self.skipWaiting();
 }
@@ -43,12 +48,13 @@ async function file(request) {
 
 /**
  * Browsers demand a notification for each push. One that repeats what is shown, or is older, makes no sound.
- * @param {{room_id: string, title?: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
+ * `heading` is in the account's language. Servers before 0.8 send none.
+ * @param {{room_id: string, title?: string, heading?: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
  */
-async function showPushed({ room_id: tag, title: room = tag, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
+async function showPushed({ room_id: tag, title: room = tag, heading, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
   const [shown] = await self.registration.getNotifications({ tag });
   if (shown?.data?.seq >= seq) return self.registration.showNotification(shown.title, { tag, body: shown.body, data: shown.data });
-  const title = isPrivate ? by : `\u2068${by}\u2069 in #${room}`;
+  const title = heading ?? (isPrivate ? by : `\u2068${by}\u2069 in #${room}`);
   return self.registration.showNotification(title, { tag, body, timestamp, data: { seq }, renotify: true });
 }
 

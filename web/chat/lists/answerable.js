@@ -5,6 +5,7 @@ import { questionOf, quoted } from "../messages/quoted.js";
 import { chat } from "../model/state.js";
 import { follow, openThreadBesideList } from "../shell/navigation.js";
 import { entry } from "./entry.js";
+import { t } from "../text/language.js";
 
 /**
  * @param {import("../messages/quoted.js").Chat} said
@@ -17,7 +18,7 @@ export function answerable(said, head, root, followsThread = false) {
   const room = chat.rooms.get(id);
   const reply = () => openThreadBesideList(id, root ?? room?.detailsOf(seq)?.thread ?? seq, root && root !== seq ? seq : undefined);
   /** @type {import("./entry.js").Action[]} */
-  const answers = [["react", "Add a reaction", (button) => pickReaction(id, said, button)], ["reply", "Reply in a thread", reply]];
+  const answers = [["react", t("Add a reaction"), (button) => pickReaction(id, said, button)], ["reply", t("Reply in a thread"), reply]];
   const actions = [...(room && !room.whyNoWriting ? answers : []), ...(head.actions ?? [])];
   const hooks = { reply, react: (/** @type {{seq: number}} */ message, /** @type {string} */ emoji) => toggleReaction(id, message, emoji) };
   const row = entry({ ...head, actions, open: root ? reply : () => follow({ id, seq }) }, quoted(said, undefined, hooks));

@@ -6,25 +6,31 @@ import { changed, chat } from "../model/state.js";
 import { notify, readOut } from "../shell/attention.js";
 import { follow, isLooking, threadPanel, titleOf } from "../shell/navigation.js";
 import { say } from "../shell/notice.js";
+import { formatNumber, t, tc } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
 import { answerable } from "./answerable.js";
 import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
 
-const DID = { mention: "mentioned you in", reply: "replied in", invitation: "invited you to" };
-
 /**
  * @typedef {import("../messages/quoted.js").Chat} Chat
- * @typedef {{index: number, room_id: string, reason: keyof DID, by: string, ms: number, thread?: number, is_read?: boolean, message?: Chat}} Item
+ * @typedef {{index: number, room_id: string, reason: "mention" | "reply" | "invitation", by: string, ms: number, thread?: number, is_read?: boolean, message?: Chat}} Item
  */
 
 /** @param {Item} item */
 const isReminder = ({ by, reason }) => reason === "mention" && by === chat.session?.name;
 
 /** @param {Item} item */
-const sentenceOf = (item) =>
-  isReminder(item) ? "Reminder" : `${isolated(item.by ? nameOf(item.by) : "An admin")} ${DID[item.reason] ?? DID.mention} ${isolated(titleOf(item.room_id))}`;
+const valuesOf = ({ by, room_id: id }) => ({ name: by && isolated(nameOf(by)), room: isolated(titleOf(id)) });
+
+/** Only an invitation can be without a name: that of an operator. @param {Item} item */
+function sentenceOf(item) {
+  if (isReminder(item)) return t("Reminder");
+  const values = valuesOf(item);
+  if (item.reason === "invitation") return item.by ? t("{{name}} invited you to {{room}}", values) : t("An admin invited you to {{room}}", values);
+  return item.reason === "reply" ? t("{{name}} replied in {{room}}", values) : t("{{name}} mentioned you in {{room}}", values);
+}
 
 /** @param {Item} item */
 const isSeen = ({ room_id: id, thread }) => (thread ? threadPanel.isLooking(thread) : id === chat.present?.id && isLooking(chat.present));
@@ -34,7 +40,7 @@ const jumpTo = ({ room_id: id, message }) => follow({ id, seq: message?.seq });
 
 /** @param {Item} item */
 function build(item) {
-  const head = { label: sentenceOf(item), badge: !item.is_read && "new" };
+  const head = { label: sentenceOf(item), badge: !item.is_read && tc("unread", "new") };
   return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, shortTime(item.ms));
 }
 
@@ -44,8 +50,8 @@ let version = 0;
 /** @returns {import("./side_panel.js").List} */
 export const mentionsList = () => ({
   name: "inbox",
-  title: "Inbox",
-  empty: "Mentions of you, replies in your threads, invitations and reminders appear here.",
+  title: t("Inbox"),
+  empty: t("Mentions of you, replies in your threads, invitations and reminders appear here."),
   state: () => [version, ...revisions.values()],
   async load(pages) {
     const { found, hasMore } = await firstPages("INBOX", pages);
@@ -66,7 +72,7 @@ export class Inbox {
     const talks = [...chat.rooms.values()].filter((room) => room.isConversation);
     const items = this.unread.filter((item) => !talks.some(({ id }) => id === item.room_id));
     const count = talks.reduce((sum, room) => sum + (room.isNotes ? 0 : Math.max(room.mentions, room.unreadReplies)), items.length);
-    return count === 0 ? "" : `${count}${this.#hasMore ? "+" : ""}`;
+    return count === 0 ? "" : `${formatNumber(count)}${this.#hasMore ? "+" : ""}`;
   }
 
   async #load() {
@@ -88,8 +94,8 @@ export class Inbox {
     const news = items.filter((item) => !item.is_read && item.index > (told ?? 0) && !isSeen(item));
     for (const item of news.reverse()) {
       const sentence = sentenceOf(item);
-      if (item.reason === "invitation") say(`${sentence}.`);
-      if (isReminder(item)) say("A reminder is due. It is in “Reminders and notes”.");
+      if (item.reason === "invitation") say(item.by ? t("{{name}} invited you to {{room}}.", valuesOf(item)) : t("An admin invited you to {{room}}.", valuesOf(item)));
+      if (isReminder(item)) say(t("A reminder is due. It is in “Reminders and notes”."));
       // Such a room has told of the message itself, unless it is the user's own.
       const isTold = item.message && !item.thread && !isReminder(item) && chat.rooms.get(item.room_id)?.notify === "all";
       if (told === undefined || isTold) continue;

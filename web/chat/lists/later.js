@@ -10,6 +10,7 @@ import { learnTitles } from "../model/directory.js";
 import { home } from "../model/home.js";
 import { ask, chat } from "../model/state.js";
 import { follow, titleOf } from "../shell/navigation.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
 import { confirmed } from "../widgets/dialog.js";
@@ -29,26 +30,26 @@ async function subjectOf({ text, room_id: room, quote: reference }) {
 /** @param {Timer} timer */
 function timerEntry(timer) {
   const { id, at, text, room_id: room } = timer;
-  const label = `${shortTime(at)} · ${room ? `To ${isolated(titleOf(room))}` : "Reminder"}`;
-  const cancel = async () => (!room || (await confirmed("Delete this message before it is sent?", "Delete"))) && tried(ask("TIMER", { kind: "cancel", id }));
+  const label = `${shortTime(at)} · ${room ? t("To {{room}}", { room: isolated(titleOf(room)) }) : t("Reminder")}`;
+  const cancel = async () => (!room || (await confirmed(t("Delete this message before it is sent?"), t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
-  return entry({ label, open, actions: [["edit", "Change", open], ["delete", "Delete", cancel]] }, drafted(withQuote(timer.quote, text)));
+  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, text)));
 }
 
 /** @param {Chat} said */
 function savedEntry(said) {
   const { room_id: id, seq, sender_id: sender, content: text } = said;
   /** @type {import("./entry.js").Action[]} */
-  const actions = [["later", "Remind me of this", () => remindOf(id, { sender, seq, text })], ["tick", "Done: remove from this list", () => mark(id, "saved", seq, true)]];
-  return entry({ label: `Saved in ${isolated(titleOf(id))}`, open: () => follow({ id, seq }), actions }, quoted(said));
+  const actions = [["later", t("Remind me of this"), () => remindOf(id, { sender, seq, text })], ["tick", t("Done: remove from this list"), () => mark(id, "saved", seq, true)]];
+  return entry({ label: t("Saved in {{room}}", { room: isolated(titleOf(id)) }), open: () => follow({ id, seq }), actions }, quoted(said));
 }
 
 /** @returns {import("./side_panel.js").List} */
 export const laterList = () => ({
   name: "later",
-  title: "Later",
-  empty: "Saved messages, reminders and the messages that you send later wait here. Only you see this list.",
-  action: ["New reminder", () => editTimer({ text: "" })],
+  title: t("Later"),
+  empty: t("Saved messages, reminders and the messages that you send later wait here. Only you see this list."),
+  action: [t("New reminder"), () => editTimer({ text: "" })],
   state: () => [timers.version, home.version, chat.rooms.size, ...revisions.values()],
   async load(pages) {
     /** @type {[{timers?: Timer[]}, {found: Chat[], hasMore: boolean}]} */

@@ -3,6 +3,7 @@
 import { pin } from "../messages/marking.js";
 import { quoted } from "../messages/quoted.js";
 import { follow, openList } from "../shell/navigation.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
@@ -12,12 +13,12 @@ export function showPins(room) {
   /** @param {import("../messages/quoted.js").Chat} said */
   const build = (said) => {
     const { room_id: id, seq } = said;
-    return entry({ label: "Show in the room", open: () => follow({ id, seq }), actions: [!room.whyNoWriting && ["pin", "Unpin", () => pin(id, seq, true)]] }, quoted(said));
+    return entry({ label: t("Show in the room"), open: () => follow({ id, seq }), actions: [!room.whyNoWriting && ["pin", t("Unpin"), () => pin(id, seq, true)]] }, quoted(said));
   };
   openList({
     name: "pins",
-    title: `Pinned in ${isolated(room.title)}`,
-    empty: "Nothing is pinned. Pin a message in its menu, and everybody finds it here.",
+    title: t("Pinned in {{room}}", { room: isolated(room.title) }),
+    empty: t("Nothing is pinned. Pin a message in its menu, and everybody finds it here."),
     state: () => revisions.get(room.id),
     async load(pages) {
       const { found, hasMore } = await firstPages("MARKED", pages, room.id);

@@ -6,9 +6,10 @@ import { mentionsList } from "./inbox.js";
 import { laterList } from "./later.js";
 import { threadsList } from "./threads.js";
 import { unreadList } from "./unread.js";
+import { t } from "../text/language.js";
 
 /** @type {Record<string, [label: string, make: () => import("./side_panel.js").List]>} */
-const FILTERS = { unread: ["Unread", unreadList], mentions: ["Mentions", mentionsList], threads: ["Threads", threadsList] };
+const FILTERS = { unread: [t("Unread"), unreadList], mentions: [t("Mentions"), mentionsList], threads: [t("Threads"), threadsList] };
 
 /** @param {string} hash @returns {string | undefined} the name of the list that has this address */
 export const placeAt = (hash) => [...Object.keys(FILTERS), "later"].find((name) => hash === `#/${name}`);

@@ -4,6 +4,7 @@ import { Refresher } from "../model/refresher.js";
 import { changed } from "../model/state.js";
 import { $, NARROW, place, walk, write } from "../widgets/dom.js";
 import { closeLayer, openLayer } from "../widgets/layers.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {{shows: unknown, build: () => HTMLElement}} Row It stays the same element while it `shows` the same values.
@@ -43,7 +44,7 @@ async function load() {
   const hadFocus = $("side-list").contains(document.activeElement);
   place($("side-list"), [...mine.nodes.values()]);
   if (hadFocus && document.activeElement === document.body) $("side-title").focus();
-  write("side-state", reason ? `The list cannot be shown: ${reason}.` : rows.length > 0 ? "" : mine.list.empty);
+  write("side-state", reason ? t("The list cannot be shown: {{reason}}.", { reason }) : rows.length > 0 ? "" : mine.list.empty);
   $("side-more").hidden = !hasMore;
 }
 
@@ -60,7 +61,7 @@ export function showList(list) {
   write("side-title", list.title);
   $("side-filters").replaceChildren(...(list.filters ?? []));
   $("side-filters").hidden = !list.filters;
-  write("side-state", "Loading…");
+  write("side-state", t("Loading…"));
   Object.assign($("side-action"), { hidden: !list.action, textContent: list.action?.[0], onclick: () => list.action?.[1]() });
   $("side-more").onclick = () => {
     mine.pages += 1;

@@ -3,6 +3,7 @@
 import { mark } from "../messages/marking.js";
 import { home } from "../model/home.js";
 import { ask, chat } from "../model/state.js";
+import { t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { answerable } from "./answerable.js";
 import { remembering, revisions } from "./loading.js";
@@ -21,8 +22,9 @@ function rowOf(room, root) {
   const { room_id: id, seq } = root;
   const { last_reply_ms: last = root.timestamp } = room.detailsOf(seq) ?? {};
   const unread = room.threads.get(seq) ?? 0;
-  const label = `In ${isolated(room.title)}`;
-  const build = () => answerable(root, { label, badge: unread > 0 && `${unread} new`, actions: [["tick", "Unfollow", () => mark(id, "followed", seq, true)]] }, seq);
+  const label = t("In {{room}}", { room: isolated(room.title) });
+  const badge = unread > 0 && tn("{{count}} new", "{{count}} new", { count: unread });
+  const build = () => answerable(root, { label, badge, actions: [["tick", t("Unfollow"), () => mark(id, "followed", seq, true)]] }, seq);
   return { shows: [root, label, unread], build, unread, last };
 }
 
@@ -31,8 +33,8 @@ export function threadsList() {
   const remembered = remembering();
   return {
     name: "inbox",
-    title: "Inbox",
-    empty: "The threads that you follow appear here. You follow one when you write or are mentioned in it.",
+    title: t("Inbox"),
+    empty: t("The threads that you follow appear here. You follow one when you write or are mentioned in it."),
     state: () => joinedRooms().map(stateOf),
     async load(pages) {
       const parts = await Promise.all(joinedRooms().map(async (room) => {

@@ -5,7 +5,8 @@ import { nameOf } from "../model/people.js";
 import { ask, changed, chat } from "../model/state.js";
 import { follow, open } from "../shell/navigation.js";
 import { say, warn } from "../shell/notice.js";
-import { counted, isolated } from "../text/text.js";
+import { t, tn } from "../text/language.js";
+import { isolated } from "../text/text.js";
 import { button, confirmed } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { answerable } from "./answerable.js";
@@ -87,7 +88,7 @@ function markListed({ room, state, items, listed, rest }) {
 /** @param {Promise<unknown>} marking */
 async function showOutcome(marking) {
   changed();
-  await marking.catch(({ reason }) => warn(`Not all was marked as read: ${reason}.`));
+  await marking.catch(({ reason }) => warn(t("Not all was marked as read: {{reason}}.", { reason })));
   changed();
 }
 
@@ -96,7 +97,7 @@ async function markAll(parts) {
   const rooms = () => [...chat.rooms.values()].filter((room) => room.unread > 0 || isInInbox(room));
   if (parts.every(({ rest }) => rest.length === 0)) {
     await Promise.all([...parts.map(markListed), ...rooms().filter((room) => !room.hasNews).map((room) => markWhole(room, []))]);
-  } else if (await confirmed("Some unread messages are not in this list. Mark them as read, too?", "Mark all read")) {
+  } else if (await confirmed(t("Some unread messages are not in this list. Mark them as read, too?"), t("Mark all read"))) {
     const items = await unreadItems(rooms());
     await Promise.all(rooms().map((room) => markWhole(room, items.filter((item) => item.room_id === room.id))));
   }
@@ -107,7 +108,7 @@ const rootOf = (room, said) => (room.shows(said) ? 0 : room.detailsOf(said.seq).
 
 /** @param {Part} part @param {() => void} markPart @returns {Row} */
 function headingOf({ room: { id, title }, rest }, markPart) {
-  const verb = rest.length > 0 ? "Mark these as read" : "Mark as read";
+  const verb = rest.length > 0 ? t("Mark these as read") : t("Mark as read");
   const build = () => element("li", { className: "part-head" }, element("h2", {}, button(title, () => open(id), "jump")), button(verb, markPart, "quiet"));
   return { shows: [id, title, verb], build };
 }
@@ -117,7 +118,7 @@ function messagesOf({ room, listed }) {
   return listed.map((said, at) => {
     const [root, above] = [rootOf(room, said), listed[at - 1]];
     const followsThread = root > 0 && above !== undefined && (rootOf(room, above) || above.seq) === root;
-    const build = () => (root ? answerable(said, { label: "In a thread" }, root, followsThread) : answerable(said, { label: "Show" }));
+    const build = () => (root ? answerable(said, { label: t("In a thread") }, root, followsThread) : answerable(said, { label: t("Show") }));
     return { shows: [said.seq, said.content, followsThread], build };
   });
 }
@@ -125,14 +126,15 @@ function messagesOf({ room, listed }) {
 /** @param {Part} part @returns {Row[]} */
 function invitationOf({ room: { id }, items, listed }) {
   const invitation = listed.length === 0 && items.find((item) => item.reason === "invitation");
-  const label = invitation && `${nameOf(invitation.by)} invited you`;
+  const label = invitation && (invitation.by ? t("{{name}} invited you", { name: nameOf(invitation.by) }) : t("An admin invited you"));
   return label ? [{ shows: [id, label], build: () => entry({ label, open: () => open(id) }, "") }] : [];
 }
 
 /** The sign that a room goes on. @param {Part} part @param {() => void} showMore @returns {Row[]} */
 function restOf({ room: { id, title }, items, rest }, showMore) {
   const mentions = items.filter(({ reason, message }) => reason === "mention" && rest.some(({ seq }) => seq === message?.seq)).length;
-  const label = `Show more of ${isolated(title)}${mentions > 0 ? `, with ${counted(mentions, "mention")} of you` : ""}`;
+  const values = { room: isolated(title), count: mentions };
+  const label = mentions > 0 ? tn("Show more of {{room}}, with {{count}} mention of you", "Show more of {{room}}, with {{count}} mentions of you", values) : t("Show more of {{room}}", values);
   return rest.length > 0 ? [{ shows: [id, label], build: () => element("li", { className: "part-rest" }, button(label, showMore, "jump")) }] : [];
 }
 
@@ -179,9 +181,9 @@ export function unreadList() {
 
   return {
     name: "inbox",
-    title: "Inbox",
-    empty: "You have read everything.",
-    action: ["Mark all read", () => showOutcome(markAll(parts))],
+    title: t("Inbox"),
+    empty: t("You have read everything."),
+    action: [t("Mark all read"), () => showOutcome(markAll(parts))],
     state: () => [unreadRooms().map(stateOf), ...wanted],
     async load() {
       chat.reading?.tell();
@@ -201,5 +203,5 @@ export function openNextUnread(isUpwards) {
   const room = [...rooms.slice(next), ...rooms.slice(0, next)].find((one) => one.hasNews);
   const [seq] = room?.unread === 0 ? room.threads.keys() : [];
   if (room) follow({ id: room.id, seq, isThread: seq !== undefined });
-  else say("You have read everything.");
+  else say(t("You have read everything."));
 }

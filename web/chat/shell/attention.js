@@ -2,6 +2,7 @@
 
 import { clearNotice, warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
+import { formatNumber, t, tn } from "../text/language.js";
 import { withoutMentionMarks } from "../text/text.js";
 import { isBareForward, wordsOf } from "../messages/commands.js";
 import { Sheet, hint } from "../widgets/dialog.js";
@@ -24,7 +25,7 @@ export function readOut(text) {
   waiting.push(text);
   if (waiting.length > 1) return;
   setTimeout(() => {
-    const said = waiting.length > READ_OUT_MAX ? [`${waiting.length} new messages`] : waiting;
+    const said = waiting.length > READ_OUT_MAX ? [tn("{{count}} new message", "{{count}} new messages", { count: waiting.length })] : waiting;
     waiting = [];
     $("read-out").replaceChildren(...said.map((line) => element("p", {}, withoutMentionMarks(withoutStyles(line)))));
   }, TOLD_MS);
@@ -56,14 +57,14 @@ const canNotify = async () => isPossible() && Boolean((await registration) || ca
 // What the user has to do before this browser can notify. Empty if it can already.
 export async function notificationAdvice() {
   if (await canNotify()) return [];
-  if (!isSecureContext) return [hint("A browser notifies only for a page with https. Ask your admin for that address.")];
-  if (!matchMedia("(pointer: coarse)").matches) return [hint("This browser offers the page no notifications. Try a window that is not private, or another browser.")];
+  if (!isSecureContext) return [hint(t("A browser notifies only for a page with https. Ask your admin for that address."))];
+  if (!matchMedia("(pointer: coarse)").matches) return [hint(t("This browser offers the page no notifications. Try a window that is not private, or another browser."))];
   const steps = [
-    "On an iPhone or iPad, tap Share and “Add to Home Screen”. On Android, open the browser’s menu and tap “Install” or “Add to Home screen”.",
-    "Open the chat with its new icon, and log in.",
-    "Tap your name below the rooms, and turn on “Notifications”.",
+    t("On an iPhone or iPad, tap Share and “Add to Home Screen”. On Android, open the browser’s menu and tap “Install” or “Add to Home screen”."),
+    t("Open the chat with its new icon, and log in."),
+    t("Tap your name below the rooms, and turn on “Notifications”."),
   ];
-  return [element("p", {}, "To get notifications on this device, install the chat:"), element("ol", { className: "steps" }, ...steps.map((step) => element("li", {}, step)))];
+  return [element("p", {}, t("To get notifications on this device, install the chat:")), element("ol", { className: "steps" }, ...steps.map((step) => element("li", {}, step)))];
 }
 
 // `switched()` is called when the user has pressed `button`.
@@ -74,11 +75,11 @@ export async function offerNotifications(button, switched) {
   const canSwitch = await canNotify();
   button.onclick = async () => {
     if (!canSwitch) {
-      new Sheet("Notifications").show("Notifications", notificationAdvice);
+      new Sheet(t("Notifications")).show(t("Notifications"), notificationAdvice);
       return;
     }
     keepForAll({ notify: !isNotifying() && (await Notification.requestPermission()) === "granted" });
-    if (Notification.permission === "denied") warn("Your browser blocks notifications here. Click the icon beside the address, allow them in the site’s settings, and try again.");
+    if (Notification.permission === "denied") warn(t("Your browser blocks notifications here. Click the icon beside the address, allow them in the site’s settings, and try again."));
     else clearNotice();
     show();
     switched();
@@ -118,7 +119,7 @@ function chime() {
 async function wordsAt(text, id, seq) {
   if (!isBareForward(text)) return wordsOf(text);
   const { quoted: [original] = [] } = await ask("QUOTATION", { quoted_by: seq }, id).catch(() => ({}));
-  return original?.state === "shown" ? `Forwarded: ${original.author}: ${original.excerpt}` : "Forwarded: a message that you cannot read";
+  return original?.state === "shown" ? t("Forwarded: {{author}}: {{excerpt}}", { author: original.author, excerpt: original.excerpt }) : t("Forwarded: a message that you cannot read");
 }
 
 // A click on the notification calls `open(room)`, or leads to the message at `seq`.
@@ -146,7 +147,7 @@ let badge;
 export function showTitle(room, rooms = []) {
   const mentions = rooms.reduce((total, one) => total + one.mentions, 0);
   const hasNews = rooms.some((one) => one.hasNews);
-  const mark = mentions > 0 ? `(${mentions}) ` : hasNews ? "• " : "";
+  const mark = mentions > 0 ? `(${formatNumber(mentions)}) ` : hasNews ? "• " : "";
   document.title = room ? `${mark}${room} · ${teamName()}` : teamName();
   // Only an installed app has a badge. The number 0 removes it.
   if (mentions !== badge) navigator.setAppBadge?.(mentions).catch(() => {});

@@ -3,7 +3,8 @@
 import { cardOf, home, statusOf } from "../model/home.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
-import { counted, isolated } from "../text/text.js";
+import { formatList, language, t, tn } from "../text/language.js";
+import { isolated } from "../text/text.js";
 import { hint, menuButtons, openMenu } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { faceOf } from "../widgets/faces.js";
@@ -19,7 +20,7 @@ export const drawCard = () => draw?.();
 function localTimeOf(name) {
   const timeZone = cardOf(name).quiet_hours?.zone;
   try {
-    return timeZone ? `${new Date().toLocaleTimeString([], { timeZone, timeStyle: "short" })} local time` : "";
+    return timeZone ? t("{{time}} local time", { time: new Date().toLocaleTimeString(language.locale, { timeZone, timeStyle: "short" }) }) : "";
   } catch {
     return ""; // This browser does not know the zone.
   }
@@ -28,10 +29,10 @@ function localTimeOf(name) {
 /** @param {string} name @returns {string[]} the lines of the card */
 function linesOf(name) {
   const members = home.groups.get(name);
-  if (members) return [`@${name}`, counted(members.length, "member"), members.map((one) => isolated(nameOf(one))).join(", ")];
+  if (members) return [`@${name}`, tn("{{count}} member", "{{count}} members", { count: members.length }), formatList(members.map((one) => isolated(nameOf(one))))];
   const groups = [...home.groups].filter(([, users]) => users.includes(name)).map(([group]) => `@${group}`);
   const notes = notesOf({ ...people.accounts.get(name), name, online: chat.members?.isOnline(name) });
-  return [nameOf(name), groups.length > 0 ? `${notes} · in ${groups.join(", ")}` : notes, statusOf(name), localTimeOf(name)];
+  return [nameOf(name), groups.length > 0 ? `${notes} · ${t("in {{groups}}", { groups: formatList(groups) })}` : notes, statusOf(name), localTimeOf(name)];
 }
 
 /** @param {string} name @param {Element} anchor */
@@ -43,8 +44,8 @@ export function showCard(name, anchor) {
     for (const [at, text] of linesOf(name).entries()) if (lines[at].textContent !== text) lines[at].textContent = text;
   };
   fill();
-  const verb = name === chat.session?.name ? "Reminders and notes" : "Write a message";
-  const buttons = menuButtons(isGroup || chat.session?.design === "ring" ? ["close", "Close", () => {}] : ["write", verb, () => talkTo(name)]);
+  const verb = name === chat.session?.name ? t("Reminders and notes") : t("Write a message");
+  const buttons = menuButtons(isGroup || chat.session?.design === "ring" ? ["close", t("Close"), () => {}] : ["write", verb, () => talkTo(name)]);
   const dialog = openMenu(linesOf(name)[0], anchor, element("header", { className: "card" }, face, element("div", {}, ...lines)), element("div", {}, ...buttons));
   draw = () => dialog.open && fill();
 }

@@ -1,7 +1,8 @@
 // New accounts begin in the default rooms. This adds the accounts that exist already.
 
 import { ask } from "../model/state.js";
-import { counted, isolated } from "../text/text.js";
+import { t, tn } from "../text/language.js";
+import { isolated } from "../text/text.js";
 import { confirmed } from "../widgets/dialog.js";
 import { say, warn } from "./notice.js";
 
@@ -24,12 +25,17 @@ export async function offerToAll({ id, title }) {
     const members = new Set(await colleagues(id));
     const missing = (await colleagues()).filter((name) => !members.has(name));
     if (missing.length === 0) return false;
-    const count = counted(missing.length, "colleague");
-    if (!(await confirmed(`New colleagues begin in ${isolated(title)}. Also add the ${count} whom the team has already?`, "Add"))) return true;
+    const values = { count: missing.length, room: isolated(title) };
+    const question = tn(
+      "New colleagues begin in {{room}}. Also add the {{count}} colleague whom the team has already?",
+      "New colleagues begin in {{room}}. Also add the {{count}} colleagues whom the team has already?",
+      values,
+    );
+    if (!(await confirmed(question, t("Add")))) return true;
     for (const user of missing) await ask("INVITE", { user }, id);
-    say(`You added ${count} to ${isolated(title)}.`);
+    say(tn("You added {{count}} colleague to {{room}}.", "You added {{count}} colleagues to {{room}}.", values));
   } catch (/** @type {any} */ error) {
-    warn(`Not everybody was added: ${error.reason}.`);
+    warn(t("Not everybody was added: {{reason}}.", { reason: error.reason }));
   }
   return true;
 }

@@ -7,7 +7,8 @@ import { faceOf } from "../widgets/faces.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { conversation, partner } from "../session/session_state.js";
 import { chat } from "../model/state.js";
-import { counted, folded, isName } from "../text/text.js";
+import { language, t, tc, tn } from "../text/language.js";
+import { folded, isName } from "../text/text.js";
 
 const PAGE = 50;
 // A shorter text is near to too many names.
@@ -78,7 +79,7 @@ export class Finder {
   learn(rooms, next) {
     if (!this.dialog.open) return;
     for (const { room_id, members, more_members: more = 0 } of rooms) {
-      this.#add({ ...chat.rooms.get(room_id)?.listing, room_id }, counted(members.length + more, "person").replace("persons", "people"));
+      this.#add({ ...chat.rooms.get(room_id)?.listing, room_id }, tn("{{count}} person", "{{count}} people", { count: members.length + more }));
     }
     if (next) this.hooks.ask(next);
     this.#draw();
@@ -87,7 +88,7 @@ export class Finder {
   #add(entry, count = chat.session.hasMembers && sizeOf(entry)) {
     const { room_id: id, description } = entry;
     const own = chat.rooms.get(id);
-    const notes = own?.isConversation ? ["conversation"] : [isArchived(entry) && "archived", entry.private && "private", own && !own.isVisited && "joined", count];
+    const notes = own?.isConversation ? [t("conversation")] : [isArchived(entry) && tc("room", "archived"), entry.private && tc("room", "private"), own && !own.isVisited && tc("room", "joined"), count];
     const names = own?.isConversation ? [own.label] : [labelOf(id)];
     const note = notes.filter(Boolean).join(" · ");
     this.#rooms.set(id, { title: own?.title ?? `#${labelOf(id)}`, names, ...(!own?.isConversation && { id }), note, description, isArchived: isArchived(entry) });
@@ -114,24 +115,25 @@ export class Finder {
     const [words, me] = [this.#words, chat.session.name];
     const all = new Map(this.#rooms);
     for (const { name } of chat.session.design === "ring" ? [] : people.find(words)) {
-      all.set(conversation(me, name), { title: `@${nameOf(name)}`, names: [name, nameOf(name)], note: name === me ? "reminders and notes" : [`@${name}`, markOf(name)].filter(Boolean).join(" · ") });
+      all.set(conversation(me, name), { title: `@${nameOf(name)}`, names: [name, nameOf(name)], note: name === me ? t("reminders and notes") : [`@${name}`, markOf(name)].filter(Boolean).join(" · ") });
     }
     const found = [...all].map(([id, item]) => ({ id, ...item, rank: rankOf(item, words) })).filter(({ rank }) => rank >= 0);
     // Among equal matches: rooms, archived rooms, people, groups.
     const kindOf = (item) => (item.isArchived ? 1 : { "#": 0, "@": 2 }[item.title[0]] ?? 3);
-    found.sort((a, b) => a.rank - b.rank || kindOf(a) - kindOf(b) || a.title.localeCompare(b.title));
+    found.sort((a, b) => a.rank - b.rank || kindOf(a) - kindOf(b) || a.title.localeCompare(b.title, language.locale));
     const choices = found.slice(0, this.#most).map((item) => this.#choice(item, () => this.#leave("open", item.id)));
     const hasTitles = chat.session.hasMembers && chat.role !== "guest";
     const title = hasTitles ? words : words.toLowerCase().replace(/\s+/g, "-");
     const isFree = !found.some((item) => item.rank === 0 && kindOf(item) < 2);
     if (isFree && !people.isRestricted && (hasTitles ? title : isName(title))) {
-      choices.push(this.#choice({ title: `Make #${title}`, note: "a new public room" }, () => (hasTitles ? this.#make(title) : this.#leave("open", title))));
-      const secret = { title: `Make #${title} private`, note: "for those you invite, and admins" };
+      const room = `#${title}`;
+      choices.push(this.#choice({ key: "#public", title: t("Make {{room}}", { room }), note: t("a new public room") }, () => (hasTitles ? this.#make(title) : this.#leave("open", title))));
+      const secret = { key: "#private", title: tc("new room", "Make {{room}} private", { room }), note: t("for those you invite, and admins") };
       if (chat.roster.isKept && chat.role !== "guest") choices.push(this.#choice(secret, () => this.#leave("makePrivate", title)));
     }
     $("finder-several").hidden = !chat.roster.isKept || words !== "";
     $("finder-note").hidden = choices.length > 0;
-    $("finder-note").textContent = people.isRestricted ? "Nothing was found." : "A name has letters, digits, - and _, and begins with a letter.";
+    $("finder-note").textContent = people.isRestricted ? t("Nothing was found.") : t("A name has letters, digits, - and _, and begins with a letter.");
     $("finder-more").hidden = !this.#next && found.length <= this.#most;
     place(this.list, choices);
   }
@@ -150,14 +152,13 @@ export class Finder {
       const id = await chat.roster.make(title, false);
       if (this.dialog.open) this.#leave("open", id);
     } catch ({ reason }) {
-      $("finder-error").textContent = `The room was not made: ${reason}.`;
+      $("finder-error").textContent = t("The room was not made: {{reason}}.", { reason });
     }
     [this.#isMaking, this.#submitted] = [false, undefined];
   }
 
   // A row stays the same element, so that an answer takes neither the focus nor a click from it.
-  #choice({ id, title, note, description = "" }, use) {
-    const key = id ?? note;
+  #choice({ id, key = id, title, note, description = "" }, use) {
     if (!this.#nodes.has(key)) {
       const person = id && partner(id, chat.session.name);
       this.#nodes.set(key, element("li", {}, element("button", { type: "button" }, element("b"), " ", element("small"), element("bdi"), person ? faceOf(person) : "")));

@@ -3,6 +3,7 @@
 import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
 import { $, write } from "../widgets/dom.js";
+import { t } from "../text/language.js";
 
 /** @type {Record<string, {isDone: () => boolean, show: (admin: import("../admin/admin.js").Administration) => void}>} */
 const STEPS = {
@@ -21,7 +22,7 @@ export function drawFirstSteps() {
   $("first-steps").hidden = !hasSteps;
   for (const [name, { isDone }] of Object.entries(STEPS)) {
     $(`step-${name}`).classList.toggle("done", isDone());
-    write(`step-${name}-state`, isDone() ? "Done: " : "");
+    write(`step-${name}-state`, isDone() ? `${t("Done:")} ` : "");
   }
   return hasSteps;
 }

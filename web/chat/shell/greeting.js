@@ -7,6 +7,7 @@ import { $, element, write } from "../widgets/dom.js";
 import { open } from "./navigation.js";
 import { nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { t, tc } from "../text/language.js";
 import { isolated } from "../text/text.js";
 
 const OFFERED_MAX = 3;
@@ -17,7 +18,7 @@ let shown = "";
 function offer(entry) {
   const { room_id: id, description } = entry;
   const about = element("small", {}, [sizeOf(entry), description && isolated(description)].filter(Boolean).join(" · "));
-  const join = element("button", { type: "button", onclick: () => open(id) }, element("b", {}, `#${labelOf(id)}`), about, element("span", {}, "Join"));
+  const join = element("button", { type: "button", onclick: () => open(id) }, element("b", {}, `#${labelOf(id)}`), about, element("span", {}, tc("room", "Join")));
   return element("li", {}, join);
 }
 
@@ -26,13 +27,14 @@ export function showGreeting() {
   $("greeting").hidden = !roster?.offered;
   if (!roster?.offered || !session) return;
   const offered = roster.offered.filter(({ room_id: id }) => !rooms.has(id)).slice(0, OFFERED_MAX);
-  const advice = offered.length > 0 ? "Your colleagues talk in these rooms, too." : "Say hello. New rooms of your team appear in the directory.";
-  write("greeting-title", `Welcome${home.team && ` to ${isolated(home.team)}`}, ${isolated(nameOf(session.name))}!`);
+  const advice = offered.length > 0 ? t("Your colleagues talk in these rooms, too.") : t("Say hello. New rooms of your team appear in the directory.");
+  const name = isolated(nameOf(session.name));
+  write("greeting-title", home.team ? t("Welcome to {{team}}, {{name}}!", { team: isolated(home.team), name }) : t("Welcome, {{name}}!", { name }));
   const hasSteps = drawFirstSteps();
-  write("greeting-text", people.isRestricted ? "You see the rooms to which you are invited." : hasSteps ? "Set up the chat for your team." : advice);
+  write("greeting-text", people.isRestricted ? t("You see the rooms to which you are invited.") : hasSteps ? t("Set up the chat for your team.") : advice);
   $("greeting-all").hidden = people.isRestricted || (hasSteps && offered.length === 0);
   $("greeting-notify").hidden = $("notifications").hidden || $("notifications").ariaPressed === "true";
-  write("greeting-profile", people.accounts.get(session.name)?.display_name ? "Add your photo" : "Add your name and photo");
+  write("greeting-profile", people.accounts.get(session.name)?.display_name ? t("Add your photo") : t("Add your name and photo"));
   $("greeting-profile").hidden = Boolean(home.card.photo);
   const state = JSON.stringify(offered);
   if (state !== shown || !$("greeting-rooms").firstChild) $("greeting-rooms").replaceChildren(...offered.map(offer));

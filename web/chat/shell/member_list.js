@@ -4,6 +4,7 @@ import { statusOf } from "../model/home.js";
 import { keepForAll, ofAll } from "../model/memory.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { changed, chat, isModerator } from "../model/state.js";
+import { formatNumber, language, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { $, NARROW, element } from "../widgets/dom.js";
 import { faceOf } from "../widgets/faces.js";
@@ -57,8 +58,8 @@ export function clearMemberList() {
 
 /** @param {Room} room @param {string} name @param {boolean} isHere @param {string} [absence] the text of AWAY */
 function rowOf(room, name, isHere, absence) {
-  const role = markOf(name) || (room.moderators.has(name) && "moderator");
-  const notes = [name === room.me && "you", role, statusOf(name) && isolated(statusOf(name)), absence !== undefined && (absence ? isolated(absence) : "away")];
+  const role = markOf(name) || (room.moderators.has(name) && t("moderator"));
+  const notes = [name === room.me && t("you"), role, statusOf(name) && isolated(statusOf(name)), absence !== undefined && (absence ? isolated(absence) : t("away"))];
   const note = notes.filter(Boolean).join(", ");
   const button = element("button", { type: "button", title: `@${name}` }, nameOf(name));
   button.dataset.person = name;
@@ -66,7 +67,7 @@ function rowOf(room, name, isHere, absence) {
   const face = faceOf(name);
   face.classList.toggle("online", isPresent);
   const row = element("li", { className: isPresent ? "here" : "away" }, button, face, element("small", { title: note }, note));
-  const label = `Remove ${nameOf(name)}`;
+  const label = t("Remove {{name}}", { name: nameOf(name) });
   const isRemovable = !room.isConversation && isModerator(room) && name !== room.me && (room.isLocked || people.accounts.get(name)?.restricted);
   if (isRemovable) row.append(element("button", { type: "button", className: "remove", title: label, aria: { label }, onclick: () => uninvite(name) }, "×"));
   row.dataset.name = name;
@@ -88,12 +89,12 @@ export function drawMemberList(room) {
   if (state === shownState) return;
   shownState = state;
   for (const [id, names] of Object.entries({ here, away: absent })) {
-    $(id).replaceChildren(...names.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b))).map((name) => rowOf(room, name, id === "here", away.get(name))));
+    $(id).replaceChildren(...names.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b), language.locale)).map((name) => rowOf(room, name, id === "here", away.get(name))));
     $(`${id}-title`).hidden = names.length === 0;
   }
   field.hidden = field.value === "" && (count < SEARCHED_MIN || !showMore || room.isConversation);
   $("members-empty").hidden = field.value === "" || here.length + absent.length > 0;
-  Object.assign($("more-members"), { hidden: more === 0, disabled: !showMore, textContent: field.value ? "Show more" : `and ${more} more` });
-  $("member-count").textContent = String(count || "");
-  $("show-members").ariaLabel = `Members, ${count}${showMore ? "" : " here"}`;
+  Object.assign($("more-members"), { hidden: more === 0, disabled: !showMore, textContent: field.value ? t("Show more") : tn("and {{count}} more", "and {{count}} more", { count: more }) });
+  $("member-count").textContent = count ? formatNumber(count) : "";
+  $("show-members").ariaLabel = showMore ? t("Members, {{number}}", { number: count }) : tn("Members, {{count}} here", "Members, {{count}} here", { count });
 }

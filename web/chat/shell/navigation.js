@@ -20,6 +20,7 @@ import { LOBBY, isRoom } from "../model/roster.js";
 import { Search } from "./search.js";
 import { conversation, partner } from "../session/session_state.js";
 import { act, ask, changed, chat, isModerator } from "../model/state.js";
+import { t, tc, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { reminderIn } from "../text/reminders.js";
 import { chatNow } from "../session/chat_time.js";
@@ -156,7 +157,7 @@ function makePresent(id, seq, isChosen) {
 
 export function showComposer() {
   const { title, isNotes } = chat.present;
-  composer.open(chat.present, isNotes ? "A note to yourself" : `Message ${title}`, `Message to ${title}`);
+  composer.open(chat.present, isNotes ? t("A note to yourself") : t("Message {{room}}", { room: title }), t("Message to {{room}}", { room: title }));
 }
 
 /** @param {string} name */
@@ -192,11 +193,11 @@ export function replaceLostRoom() {
 export async function leaveRoom() {
   const { id, listing, isPrivate, isLocked, isVisited, title } = chat.present;
   if (isLocked && !isVisited && chat.session.hasMembers) {
-    if (!(await confirmed(`Leave ${isolated(title)}? You need an invitation to return.`, "Leave")) || chat.present.id !== id) return;
+    if (!(await confirmed(t("Leave {{room}}? You need an invitation to return.", { room: isolated(title) }), tc("room", "Leave"))) || chat.present.id !== id) return;
   }
   // A conversation is only hidden.
   const losesFiles = !(listing && isPrivate) && chat.session.unsent.in(id).some(({ files }) => files);
-  if (losesFiles && !confirm("A message with a file is not sent yet. Leave the room, and discard it?")) return;
+  if (losesFiles && !confirm(t("A message with a file is not sent yet. Leave the room, and discard it?"))) return;
   chat.roster.leave(chat.present);
   openAnother();
 }
@@ -208,7 +209,7 @@ export function follow({ id, seq, stamp, isThread }) {
     chat.roster.admitted(id).then(() => completeLink(id, { stamp })).then(({ index }) => {
       if (chat.present?.id !== id) return;
       if (index) follow({ id, seq: index, isThread });
-      else explain("This message has not reached this site, or is no longer stored.");
+      else explain(t("This message has not reached this site, or is no longer stored."));
     });
     return;
   }
@@ -218,7 +219,7 @@ export function follow({ id, seq, stamp, isThread }) {
     return;
   }
   open(chat.present.id);
-  explain(id.includes("+") ? "This message is in a conversation of other people. Only they can read it." : "This link names no room.");
+  explain(id.includes("+") ? t("This message is in a conversation of other people. Only they can read it.") : t("This link names no room."));
 }
 
 /** The user wants to be done with the unread messages of the room. */
@@ -239,10 +240,10 @@ export function toOwnMessage() {
 
 /** Shows the colleagues, to write to one or to several. */
 export function showPeople() {
-  const toSeveral = (names) => (chat.roster.isKept && names.length > 1 ? `Write to these ${names.length}` : "");
+  const toSeveral = (names) => (chat.roster.isKept && names.length > 1 ? tn("Write to this {{count}}", "Write to these {{count}}", { count: names.length }) : "");
   choosePeople({
-    title: "People",
-    verb: (names) => (names.length === 1 ? `Write to ${isolated(nameOf(names[0]))}` : toSeveral(names)),
+    title: t("People"),
+    verb: (names) => (names.length === 1 ? t("Write to {{name}}", { name: isolated(nameOf(names[0])) }) : toSeveral(names)),
     use: async (names) => (names.length === 1 ? talkTo(names[0]) : open(await chat.roster.create(names))),
   });
 }
@@ -252,10 +253,10 @@ export function makePrivateRoom(title) {
   const use = async (names) => {
     const { roster, session: { hasMembers } } = chat;
     open(await (hasMembers ? roster.make(title, true) : roster.create(names, title)));
-    if (hasMembers && names.length > 0) invite(chat.present, names).catch(({ reason }) => warn(`Not invited: ${reason}.`));
+    if (hasMembers && names.length > 0) invite(chat.present, names).catch(({ reason }) => warn(t("Not invited: {{reason}}.", { reason })));
   };
-  const note = "Admins can read private rooms, too.";
-  choosePeople({ title: `Who may read #${isolated(title)}, besides you?`, note, verb: () => "Make the private room", use });
+  const note = t("Admins can read private rooms, too.");
+  choosePeople({ title: t("Who may read {{room}}, besides you?", { room: `#${isolated(title)}` }), note, verb: () => t("Make the private room"), use });
 }
 
 /** @param {Room} room @returns {boolean} */
@@ -266,23 +267,23 @@ export function showInvitation() {
   const room = chat.present;
   const without = chat.session.hasMembers ? chat.members.of(room) : room.isLocked ? room.invitees : [...room.members];
   const inviteNew = async (typed) => new (await import("../admin/admin.js")).Administration(chat.session.name).showInvitation(typed, room);
-  const verb = (names) => (names.length > 0 ? "Invite" : "");
-  choosePeople({ title: `Invite to ${room.title}`, without, verb, use: (names) => invite(room, names), inviteNew: chat.role === "admin" ? inviteNew : undefined });
+  const verb = (names) => (names.length > 0 ? t("Invite") : "");
+  choosePeople({ title: t("Invite to {{room}}", { room: room.title }), without, verb, use: (names) => invite(room, names), inviteNew: chat.role === "admin" ? inviteNew : undefined });
 }
 
 /** Takes the invitation to the open room back. @param {string} user */
 export async function uninvite(user) {
   const room = chat.present;
-  if (!(await confirmed(`Remove ${isolated(nameOf(user))} from ${room.title}?`, "Remove"))) return;
-  await ask("INVITE", { user, remove: true }, room.id).catch(({ reason }) => warn(`Not removed: ${reason}.`));
+  if (!(await confirmed(t("Remove {{name}} from {{room}}?", { name: isolated(nameOf(user)), room: room.title }), t("Remove")))) return;
+  await ask("INVITE", { user, remove: true }, room.id).catch(({ reason }) => warn(t("Not removed: {{reason}}.", { reason })));
   chat.roster.refresher.soon();
 }
 
 /** @param {string} [wish] @returns {string | undefined} why the page cannot grant it */
 function refusalOf(wish) {
   if (!wish || wish === "help") return undefined;
-  if (!chat.roster.isKept) return `/${wish} needs an account, on servers that keep its rooms.`;
-  return wish === "call" && $("start-call").hidden ? "No call can be started here. An admin names the meeting service under “Administration”." : undefined;
+  if (!chat.roster.isKept) return t("{{command}} needs an account, on servers that keep its rooms.", { command: `/${wish}` });
+  return wish === "call" && $("start-call").hidden ? t("No call can be started here. An admin names the meeting service under “Administration”.") : undefined;
 }
 
 function grant(wish, user, words, refuse) {
@@ -290,7 +291,7 @@ function grant(wish, user, words, refuse) {
   if (wish === "help") showDialog($("help"));
   else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow()), isTyped: true });
   else if (wish === "call") $("start-call").click();
-  else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(`Not invited: ${reason}.`));
+  else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(t("Not invited: {{reason}}.", { reason })));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
 
@@ -313,7 +314,7 @@ async function lookUp(name) {
   const isMistyped = to && !isReachable(to) && (await isNobody(to));
   if (room !== chat.present || line !== $("field").value) return;
   if (isMistyped) {
-    warn(`Not sent: there is no user @${to}.`);
+    warn(t("Not sent: there is no user {{name}}.", { name: `@${to}` }));
     return;
   }
   isLookedUp = true;
@@ -343,7 +344,8 @@ function obey(line, { uploads, reference }) {
   const change = (id, wanted) => new Promise((resolve, reject) => act(chat.session.change(type, id, wanted, { resolve, reject }))).catch(({ reason }) => refuse(reason));
   if (ofBot) runCommand(ofBot, words, composer);
   if (wish) grant(wish, user, words, refuse);
-  if (type === "RENAME") proposal(words).then((name) => chat.session && change(undefined, { name }));
+  const rename = (name) => (name ? change(undefined, { name }) : refuse(t("No user name can be made of that. Type one in Latin letters.")));
+  if (type === "RENAME") proposal(words).then((name) => chat.session && rename(name));
   else if (type) change(type === "AWAY" ? undefined : room.id, content);
   if (to) talkTo(to);
   if (!text && uploads.length === 0 && !reference) return true;

@@ -9,6 +9,7 @@ import { lineOf } from "../messages/words.js";
 import { labelOf } from "../model/directory.js";
 import { nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { notify, readOut } from "./attention.js";
 import { jump, open, replaceLostRoom, search, threadPanel, timeline, titleOf } from "./navigation.js";
@@ -26,9 +27,10 @@ async function tellOf({ room, message }) {
   const { sender, text, seq } = message;
   if (people.isTeam) await people.learn([sender, ...(room.isGroup ? room.listing.invited ?? [] : [])]);
   if (ringFor(message, room)) return;
-  const title = room.isPrivate ? nameOf(sender) : `${isolated(nameOf(sender))} in ${room.title}`;
-  notify(title, text, room.id, open, seq);
-  if (room !== chat.present) readOut(`New message from ${title}`);
+  const name = nameOf(sender);
+  const values = { sender: isolated(name), room: room.title };
+  notify(room.isPrivate ? name : t("{{sender}} in {{room}}", values), text, room.id, open, seq);
+  if (room !== chat.present) readOut(room.isPrivate ? t("New message from {{sender}}", { sender: name }) : t("New message from {{sender}} in {{room}}", values));
 }
 
 /** @param {News["message"]} arrival */
@@ -76,13 +78,13 @@ function onDeleted({ id, sender, messageId, seq }) {
 function onClosed({ id, room, code, reason }) {
   const wasJumping = jump.excerpt?.id === id && !jump.excerpt.isOpened;
   const isShutOut = room?.isOpened && code === "NOT_ALLOWED";
-  const sentence = isShutOut ? `You are no longer in ${room.title}. It is only for those who are invited.` : `${room?.title ?? titleOf(id)}: ${reason}`;
+  const sentence = isShutOut ? t("You are no longer in {{room}}. It is only for those who are invited.", { room: room.title }) : `${room?.title ?? titleOf(id)}: ${reason}`;
   // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
   if (!wasJumping) setTimeout(warn, 0, sentence);
   search.forget(id);
   if (chat.present?.id !== id) return;
   replaceLostRoom();
-  if (wasJumping) explain(`This message is in ${titleOf(id)}, which you cannot open: ${reason}.`);
+  if (wasJumping) explain(t("This message is in {{room}}, which you cannot open: {{reason}}.", { room: titleOf(id), reason }));
 }
 
 /** @type {import("../model/news.js").Listeners} */
@@ -92,9 +94,9 @@ export const newsView = {
   history: onHistory,
   updated: onUpdated,
   deleted: onDeleted,
-  gap: ({ room }) => warn(`Some messages of ${room.title} are on a server that is gone. They return with it.`),
+  gap: ({ room }) => warn(t("Some messages of {{room}} are on a server that is gone. They return with it.", { room: room.title })),
   closed: onClosed,
-  kicked: ({ room, by, user, reason }) => say(`${isolated(nameOf(by))} removed ${isolated(nameOf(user))} from ${room.title}. ${isolated(reason)}`),
+  kicked: ({ room, by, user, reason }) => say(`${t("{{moderator}} removed {{name}} from {{room}}.", { moderator: isolated(nameOf(by)), name: isolated(nameOf(user)), room: room.title })} ${isolated(reason)}`),
   followRefused: ({ id, reason }) => warn(`#${labelOf(id)}: ${reason}`),
   reach: async (reach) => showRisk(reach, await isUntrusted),
 };

@@ -5,6 +5,7 @@ import { $, element } from "../widgets/dom.js";
 import { facts } from "../session/served.js";
 import { isCovered } from "../widgets/layers.js";
 import { isAllStored } from "../model/memory.js";
+import { formatList, t } from "../text/language.js";
 
 const NOTICE_MS = 7000;
 
@@ -34,13 +35,13 @@ export const warn = (...parts) => show("warning", parts, NOTICE_MS * 2);
 export const clearWarning = () => timer && $("notice").className === "warning" && clearNotice();
 
 const link = (href, text) => element("a", { href, target: "_blank", rel: "noopener" }, text);
-const linkTo = ({ id, address }) => link(`${location.protocol}//${address}/`, `Open ${knowsServers() ? id : address}`);
-const installLink = ({ address }) => link(`//${address}/certificate`, "Install the team’s certificate");
+const linkTo = ({ id, address }) => link(`${location.protocol}//${address}/`, t("Open {{server}}", { server: knowsServers() ? id : address }));
+const installLink = ({ address }) => link(`//${address}/certificate`, t("Install the team’s certificate"));
 const spaced = (links) => links.flatMap((one) => [" ", one]);
 
 // There is no connection, until the next notice. `why` is a sentence, and `others` are servers that the user can try by hand.
 export function warnOffline(why, others = []) {
-  const kept = isAllStored() ? "What you write waits in this browser." : "What you write is lost if you close this tab.";
+  const kept = isAllStored() ? t("What you write waits in this browser.") : t("What you write is lost if you close this tab.");
   const parts = [element("b", {}, why), ` ${kept}`, ...spaced(others.map(linkTo))];
   // A link must not be replaced while the user points at it.
   if (element("p", {}, ...parts).textContent !== $("notice").textContent) show("warning", parts);
@@ -64,15 +65,15 @@ function stand(parts) {
 export function showRisk({ here, blocked, isAddressGone }, isUntrusted) {
   const mend = facts.authority === "yes" && location.protocol === "https:" ? [installLink(here)] : [];
   if (isAddressGone) {
-    stand([element("b", {}, "The chat has left this address."), " Log in at a new one, and bookmark it. ", linkTo(here)]);
+    stand([element("b", {}, t("The chat has left this address.")), ` ${t("Log in at a new one, and bookmark it.")} `, linkTo(here)]);
   } else if (blocked.length > 0 && !knowsServers()) {
-    const cause = isUntrusted ? " It does not trust their certificates." : " Please tell your admin.";
-    stand([element("b", {}, "If a server stops, this browser cannot move to the others."), cause, ...spaced([...mend, ...blocked.map(linkTo)])]);
+    const cause = isUntrusted ? t("It does not trust their certificates.") : t("Please tell your admin.");
+    stand([element("b", {}, t("If a server stops, this browser cannot move to the others.")), ` ${cause}`, ...spaced([...mend, ...blocked.map(linkTo)])]);
   } else if (blocked.length > 0) {
-    const names = new Intl.ListFormat("en", { type: "disjunction" }).format(blocked.map(({ id }) => id));
-    const cause = isUntrusted ? "It does not trust their certificates." : "A certificate, a firewall or a server’s --web-host is in the way.";
-    stand([element("b", {}, `If ${here.id} stops, this browser cannot move to ${names}.`), ` ${cause}`, ...spaced([...mend, ...blocked.map(linkTo)])]);
+    const names = formatList(blocked.map(({ id }) => id), "disjunction");
+    const cause = isUntrusted ? t("It does not trust their certificates.") : t("A certificate, a firewall or a server’s --web-host is in the way.");
+    stand([element("b", {}, t("If {{server}} stops, this browser cannot move to {{otherServers}}.", { server: here.id, otherServers: names })), ` ${cause}`, ...spaced([...mend, ...blocked.map(linkTo)])]);
   } else if (isUntrusted) {
-    stand([element("b", {}, "This browser does not trust the certificate."), " The chat will not open while its server is down.", ...spaced(mend)]);
+    stand([element("b", {}, t("This browser does not trust the certificate.")), ` ${t("The chat will not open while its server is down.")}`, ...spaced(mend)]);
   } else stand([]);
 }

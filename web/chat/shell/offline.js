@@ -1,5 +1,7 @@
 // Installs the service worker, which opens the page while its server is dead.
 
+import { ENGLISH, language } from "../text/language.js";
+
 const workers = (() => {
   try {
     return navigator.serviceWorker;
@@ -8,7 +10,8 @@ const workers = (() => {
   }
 })();
 
-const registering = workers?.register("service_worker.js");
+// The address tells the worker, and its later versions, which language to keep.
+const registering = workers?.register(language.tag === ENGLISH ? "service_worker.js" : `service_worker.js?language=${language.tag}`);
 
 // Resolves to the registration. There is none without TLS, except on loopback.
 export const registration = Promise.resolve(registering).catch(() => undefined);

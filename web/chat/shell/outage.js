@@ -6,6 +6,7 @@ import { after } from "../session/clock.js";
 import { whyNoSocket } from "../session/dial.js";
 import { facts } from "../session/served.js";
 import { clearNotice, warnOffline } from "./notice.js";
+import { t } from "../text/language.js";
 
 // A page that has just opened gets this long to connect.
 const FIRST_MS = 3000;
@@ -17,7 +18,7 @@ export class Outage {
   // The page has no connection yet.
   expect() {
     const known = this.#known;
-    after(FIRST_MS, () => known === this.#known && this.begins("No server has answered yet."));
+    after(FIRST_MS, () => known === this.#known && this.begins(t("No server has answered yet.")));
   }
 
   // Says `why`, unless a better reason was given.
@@ -36,8 +37,8 @@ export class Outage {
   async stranded(others) {
     const known = this.#known;
     const links = facts.proxy === "yes" ? [] : others;
-    if (!navigator.onLine) this.explain("You are offline. No server can be reached.");
-    else this.explain(known.sure || "No server can be reached.", links);
+    if (!navigator.onLine) this.explain(t("You are offline. No server can be reached."));
+    else this.explain(known.sure || t("No server can be reached."), links);
     const why = await whyNoSocket();
     // A server that is just starting answers HTTP a moment after it refused the WebSocket. So only a repeated answer counts.
     known.sure = why === known.last ? why : "";

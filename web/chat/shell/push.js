@@ -4,6 +4,7 @@ import { isNotifying } from "./attention.js";
 import { warn } from "./notice.js";
 import { registration } from "./offline.js";
 import { ask, chat } from "../model/state.js";
+import { t } from "../text/language.js";
 
 /** @param {string} text base64url @returns {Uint8Array} */
 const bytesOf = (text) => Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (one) => one.charCodeAt(0));
@@ -36,13 +37,14 @@ export async function endPush() {
  */
 export async function keepPush(isAsked = false) {
   if (!isNotifying()) return endPush();
+  const tell = (/** @type {string} */ sentence) => isAsked && warn(sentence);
   try {
     const manager = (await registration)?.pushManager;
-    if (!chat.session?.hasAccount) throw new Error("this needs an account");
-    if (!manager) throw new Error("this browser offers the page no push service");
-    await subscribe(manager);
+    if (!chat.session?.hasAccount) tell(t("You are notified only while this page is open: this needs an account."));
+    else if (!manager) tell(t("You are notified only while this page is open: this browser offers the page no push service."));
+    else await subscribe(manager);
   } catch ({ reason, message }) {
-    if (isAsked) warn(`You are notified only while this page is open: ${reason ?? message}.`);
+    tell(t("You are notified only while this page is open: {{reason}}.", { reason: reason ?? message }));
   }
   return undefined;
 }

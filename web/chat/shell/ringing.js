@@ -4,6 +4,7 @@ import { callIn, joinLink } from "../messages/calls.js";
 import { home, isQuiet } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { chatNow } from "../session/chat_time.js";
+import { t, tc } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { button } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -51,9 +52,10 @@ export function ringFor({ sender, text, seq, at }, room) {
   const isFresh = chatNow() - (room.detailsOf(seq)?.written_ms ?? at) < FRESH_MS;
   if (!link || !isFresh || !room.isConversation || room.notify === "nothing" || isQuiet(home.card)) return false;
   stopRinging();
-  const title = `${isolated(nameOf(sender))} is calling${room.isGroup ? " the group" : ""}`;
-  $("ringing").append(element("b", {}, title), joinLink(link, "Join"), button("Decline", () => stopRinging()));
+  const name = isolated(nameOf(sender));
+  const title = room.isGroup ? t("{{name}} is calling the group", { name }) : t("{{name}} is calling", { name });
+  $("ringing").append(element("b", {}, title), joinLink(link, tc("call", "Join")), button(tc("call", "Decline"), () => stopRinging()));
   ringing = { seq, timer: setTimeout(stopRinging, RING_S * 1000), audio: sound() };
-  notify(title, "Open the chat to join.", room.id, open, seq);
+  notify(title, t("Open the chat to join."), room.id, open, seq);
   return true;
 }

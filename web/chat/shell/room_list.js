@@ -5,7 +5,7 @@ import { draftsOf } from "../model/drafts.js";
 import { keepForUser, ofUser } from "../model/memory.js";
 import { dress } from "../widgets/faces.js";
 import { $, element, icon, place } from "../widgets/dom.js";
-import { counted } from "../text/text.js";
+import { formatNumber, t, tc, tn } from "../text/language.js";
 
 const links = new Map();
 let shownRoom = null;
@@ -13,26 +13,28 @@ let shownRoom = null;
 // The classes that give the name of a room its sign.
 export const kindOf = (room) => (room.isGroup ? "private group" : room.isNotes ? "private own" : room.isPrivate ? "private" : room.isLocked ? "locked" : "");
 
-// The titles of the headings under which the rooms without news are folded away.
+// The keys of the headings under which the rooms without news are folded away.
 const foldedOf = (name) => ofUser(name).folded ?? [];
 
-// `add` is the button "+", which main.js connects.
-function heading(title, add) {
+// `key` is stored, so it is the same in all languages. `add` is the button "+", which main.js connects.
+function heading(key, title, add) {
   const fold = element("button", { type: "button" }, title, icon("down"));
   fold.onclick = () => {
     const { name } = chat.session;
-    const others = foldedOf(name).filter((one) => one !== title);
-    keepForUser(name, { folded: fold.ariaExpanded === "true" ? [...others, title] : others });
+    const others = foldedOf(name).filter((one) => one !== key);
+    keepForUser(name, { folded: fold.ariaExpanded === "true" ? [...others, key] : others });
     changed();
   };
-  return element("li", { className: "section" }, element("h3", {}, fold), add ?? "");
+  const row = element("li", { className: "section" }, element("h3", {}, fold), add ?? "");
+  row.dataset.key = key;
+  return row;
 }
 
 const plus = (id, label) => element("button", { type: "button", id, title: label, aria: { label } }, icon("plus"));
 
-export const addRoom = plus("add-room", "Join or make a room");
-export const addConversation = plus("show-people", "Write to one or several people");
-const HEADINGS = [heading("Favourites"), heading("Rooms", addRoom), heading("Conversations", addConversation)];
+export const addRoom = plus("add-room", t("Join or make a room"));
+export const addConversation = plus("show-people", t("Write to one or several people"));
+const HEADINGS = [heading("Favourites", t("Favourites")), heading("Rooms", t("Rooms"), addRoom), heading("Conversations", t("Conversations"), addConversation)];
 
 export function clearRooms() {
   links.clear();
@@ -43,7 +45,7 @@ export function clearRooms() {
 export function showRooms(rooms, present) {
   const parts = HEADINGS.map((one) => [one]);
   const folded = foldedOf(present.me);
-  for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.textContent));
+  for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.dataset.key));
   // That of a thread is under room/root.
   const drafts = new Set(draftsOf(present.me).map((key) => key.split("/")[0]));
   for (const room of rooms) {
@@ -74,14 +76,14 @@ function showRoom(link, room, isPresent, hasDraft) {
   const [unread, replies] = isMuted ? [0, 0] : [room.unread, room.unreadReplies];
   const says = [
     label,
-    room.isLocked && "private",
-    room.isArchived && "archived",
-    room.waitsFor && `waits for the site ${room.waitsFor}`,
-    isMuted && "muted",
-    hasDraft && "draft",
-    unread && `${room.hasMoreUnread && !room.listing ? "at least " : ""}${unread} unread`,
-    mentions && counted(mentions, "mention"),
-    replies && counted(replies, "new reply").replace("replys", "replies"),
+    room.isLocked && tc("room", "private"),
+    room.isArchived && tc("room", "archived"),
+    room.waitsFor && t("waits for the site {{site}}", { site: room.waitsFor }),
+    isMuted && tc("room", "muted"),
+    hasDraft && t("draft"),
+    unread && (room.hasMoreUnread && !room.listing ? tn("at least {{count}} unread", "at least {{count}} unread", { count: unread }) : tn("{{count}} unread", "{{count}} unread", { count: unread })),
+    mentions && tn("{{count}} mention", "{{count}} mentions", { count: mentions }),
+    replies && tn("{{count}} new reply", "{{count}} new replies", { count: replies }),
   ].filter(Boolean).join(", ");
   const state = `${says} ${kindOf(room)} ${isPresent}`;
   if (link.dataset.state === state) return;
@@ -93,6 +95,15 @@ function showRoom(link, room, isPresent, hasDraft) {
   link.classList.toggle("mentioned", mentions > 0);
   link.ariaCurrent = isPresent ? "page" : null;
   link.firstChild.textContent = label;
-  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : room.waitsFor ? "waits" : ""));
+  link.lastChild.textContent = badgeOf(room, unread, replies);
   link.ariaLabel = link.title = says;
+}
+
+/** @param {import("../model/rooms.js").Room} room @param {number} unread @param {number} replies */
+function badgeOf({ mentions, isArchived, waitsFor }, unread, replies) {
+  if (mentions > 0) return `@${formatNumber(mentions)}`;
+  if (isArchived) return tc("room", "archived");
+  if (unread > 0) return unread > 99 ? `${formatNumber(99)}+` : formatNumber(unread);
+  if (replies > 0) return `↳${formatNumber(replies)}`;
+  return waitsFor ? tc("room", "waits") : "";
 }

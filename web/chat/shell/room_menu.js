@@ -10,19 +10,20 @@ import { leaveRoom, mayInvite, showInvitation } from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { showMemberList } from "./member_list.js";
 import { ask, chat, isModerator } from "../model/state.js";
+import { t, tc } from "../text/language.js";
 import { formatted } from "../text/formatted.js";
 import { isolated } from "../text/text.js";
 import { showWriters } from "./writers.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../widgets/dialog.js").Item} Item */
 
-const NOTIFY = { all: "all messages", mentions: "mentions", nothing: "nothing (mute)" };
+const NOTIFY = { all: tc("notify me of", "all messages"), mentions: tc("notify me of", "mentions"), nothing: tc("notify me of", "nothing (mute)") };
 
 /** @param {Room} room @param {object} change of ROOM @param {string} done @param {string} [question] asked first @returns whether it is changed */
 async function set(room, change, done, question) {
-  if (question && !(await confirmed(question, "Change the room"))) return false;
+  if (question && !(await confirmed(question, t("Change the room")))) return false;
   const refusal = await chat.roster?.edit(room, change).then(() => undefined, ({ reason }) => reason);
-  if (refusal) warn(`The room was not changed: ${refusal}.`);
+  if (refusal) warn(t("The room was not changed: {{reason}}.", { reason: refusal }));
   else say(done);
   return !refusal;
 }
@@ -30,28 +31,28 @@ async function set(room, change, done, question) {
 /** @param {Room} room @returns {(Item | false)[]} */
 function settings(room) {
   const { isLocked, isArchived, listing } = room;
-  const title = isolated(room.title);
-  const toPublic = `Make ${title} public? Everybody can then read all its messages, also the earlier ones.`;
-  const toPrivate = `Make ${title} private? Its members stay, and others need an invitation. Admins can read private rooms.`;
-  const toArchive = `Archive ${title}? Its messages stay, but nobody can write there until it is opened again.`;
+  const values = { room: isolated(room.title) };
+  const toPublic = t("Make {{room}} public? Everybody can then read all its messages, also the earlier ones.", values);
+  const toPrivate = t("Make {{room}} private? Its members stay, and others need an invitation. Admins can read private rooms.", values);
+  const toArchive = t("Archive {{room}}? Its messages stay, but nobody can write there until it is opened again.", values);
   return listing.only_describes ? [] : [
     chat.role === "admin" && (listing.default
-      ? ["default", "Stop adding new colleagues", () => set(room, { default: false }, `${title} is no default room any more.`)]
-      : !isLocked && !isArchived && ["default", "Make it a default room", () => set(room, { default: true }, `New colleagues now begin in ${title}.`).then((isSet) => isSet && offerToAll(room))]),
-    chat.role === "admin" && listing.default === true && ["everybody", "Add all colleagues", async () => (await offerToAll(room)) || say(`Everybody is in ${title}.`)],
+      ? ["default", t("Stop adding new colleagues"), () => set(room, { default: false }, t("{{room}} is no default room any more.", values))]
+      : !isLocked && !isArchived && ["default", t("Make it a default room"), () => set(room, { default: true }, t("New colleagues now begin in {{room}}.", values)).then((isSet) => isSet && offerToAll(room))]),
+    chat.role === "admin" && listing.default === true && ["everybody", t("Add all colleagues"), async () => (await offerToAll(room)) || say(t("Everybody is in {{room}}.", values))],
     isLocked
-      ? ["private", "Make it public", () => set(room, { private: false }, `${title} is public now.`, toPublic)]
-      : !listing.default && ["private", "Make it private", () => set(room, { private: true }, `${title} is private now.`, toPrivate)],
-    ["moderator", "admin"].includes(chat.role ?? "") && !isArchived && ["writers", "Who can write", () => showWriters(room)],
+      ? ["private", t("Make it public"), () => set(room, { private: false }, t("{{room}} is public now.", values), toPublic)]
+      : !listing.default && ["private", t("Make it private"), () => set(room, { private: true }, t("{{room}} is private now.", values), toPrivate)],
+    ["moderator", "admin"].includes(chat.role ?? "") && !isArchived && ["writers", t("Who can write"), () => showWriters(room)],
     (chat.role === "admin" || !listing.default) && (isArchived
-      ? ["archive", "Open it again", () => set(room, { archived: false }, `${title} is open again.`)]
-      : ["archive", "Archive it", () => set(room, { archived: true }, `${title} is archived. “Find a room” still lists it.`, toArchive)]),
+      ? ["archive", t("Open it again"), () => set(room, { archived: false }, t("{{room}} is open again.", values))]
+      : ["archive", t("Archive it"), () => set(room, { archived: true }, t("{{room}} is archived. “Find a room” still lists it.", values), toArchive)]),
   ];
 }
 
 /** @param {Room} room */
 function about({ me, topic, listing, isLocked, isArchived }) {
-  const facts = [isLocked ? "Private, but admins can read it" : "Public", listing.default && "a default room", isArchived && "archived", listing.writers === "invited" && "read-only"];
+  const facts = [isLocked ? t("Private, but admins can read it") : tc("room", "Public"), listing.default && t("a default room"), isArchived && tc("room", "archived"), listing.writers === "invited" && tc("room", "read-only")];
   return element("header", {}, element("div", { dir: "auto" }, ...formatted(topic || (listing.description ?? ""), me)), hint(facts.filter(Boolean).join(" · ")));
 }
 
@@ -64,16 +65,16 @@ export function showRoomMenu(room) {
   notify.onchange = () => chat.roster?.setNotify(room, /** @type {keyof NOTIFY} */ (notify.value));
   const groups = [
     [
-      ...menuButtons(isLasting && ["members", `Members (${room.listing.members ?? 0})`, showMemberList], mayInvite(room) && ["invite", "Invite people", showInvitation]),
+      ...menuButtons(isLasting && ["members", t("Members ({{number}})", { number: room.listing.members ?? 0 }), showMemberList], mayInvite(room) && ["invite", t("Invite people"), showInvitation]),
       ...menuButtons(
-        home.isKept && !room.held && ["pins", "Pinned messages", () => showPins(room)],
-        (mayEdit || maySetTopic) && ["edit", mayEdit ? "Edit title and topic" : "Set the topic", () => showEditor(room, mayEdit, maySetTopic)],
-        home.isKept && !room.isVisited && ["favourite", room.isFavourite ? "Remove from favourites" : "Add to favourites", () => mark(room.id, "favourite", 0, room.isFavourite)],
+        home.isKept && !room.held && ["pins", t("Pinned messages"), () => showPins(room)],
+        (mayEdit || maySetTopic) && ["edit", mayEdit ? t("Edit title and topic") : t("Set the topic"), () => showEditor(room, mayEdit, maySetTopic)],
+        home.isKept && !room.isVisited && ["favourite", room.isFavourite ? t("Remove from favourites") : t("Add to favourites"), () => mark(room.id, "favourite", 0, room.isFavourite)],
       ),
-      ...(room.listing && !room.isVisited ? [labelled("Notify me of", notify)] : []),
+      ...(room.listing && !room.isVisited ? [labelled(t("Notify me of"), notify)] : []),
     ],
     mayEdit ? menuButtons(...settings(room)) : [],
-    menuButtons(["leave", room.isConversation ? "Close this conversation" : room.isVisited ? "Close this room" : "Leave this room", leaveRoom]),
+    menuButtons(["leave", room.isConversation ? t("Close this conversation") : room.isVisited ? t("Close this room") : t("Leave this room"), leaveRoom]),
   ];
   const parts = groups.filter((group) => group.length > 0).map((group) => element("div", {}, ...group));
   openMenu(room.title, $("title"), isLasting ? about(room) : "", ...parts);
@@ -81,7 +82,7 @@ export function showRoomMenu(room) {
 
 /** @param {Room} room @param {boolean} mayEdit its title and description @param {boolean} maySetTopic */
 function showEditor(room, mayEdit, maySetTopic) {
-  const sheet = new Sheet("Edit the room");
+  const sheet = new Sheet(t("Edit the room"));
   const former = { heading: room.label, topic: room.topic, description: room.listing?.description ?? "" };
   /** @type {(name: keyof former, more: object) => HTMLInputElement} */
   const field = (name, more) => element("input", { name, dir: "auto", autocomplete: "off", value: former[name], ...more });
@@ -93,7 +94,7 @@ function showEditor(room, mayEdit, maySetTopic) {
     sheet.dialog.close();
     return undefined;
   };
-  const fields = [mayEdit && labelled("Title", title), maySetTopic && labelled("Topic", topic), mayEdit && labelled("Description, for the directory", description)];
-  const address = mayEdit ? hint(`Links and webhooks keep working under a new title. In IRC the room stays #${room.id}.`) : "";
-  sheet.show(room.title, () => [form({ name: "room", verb: "Save", className: "primary" }, fields.filter((one) => one !== false), save), address]);
+  const fields = [mayEdit && labelled(tc("room", "Title"), title), maySetTopic && labelled(t("Topic"), topic), mayEdit && labelled(t("Description, for the directory"), description)];
+  const address = mayEdit ? hint(t("Links and webhooks keep working under a new title. In IRC the room stays {{room}}.", { room: `#${room.id}` })) : "";
+  sheet.show(room.title, () => [form({ name: "room", verb: t("Save"), className: "primary" }, fields.filter((one) => one !== false), save), address]);
 }

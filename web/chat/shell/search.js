@@ -9,7 +9,8 @@ import { entry } from "../lists/entry.js";
 import { quoted } from "../messages/quoted.js";
 import { hashOf } from "../messages/jump.js";
 import { people } from "../model/people.js";
-import { counted, isolated } from "../text/text.js";
+import { t, tn } from "../text/language.js";
+import { isolated } from "../text/text.js";
 
 // The query is sent when the user has not typed for this long.
 const PAUSE_MS = 250;
@@ -167,18 +168,19 @@ export class Search {
     this.list.ariaBusy = String(isDue === true);
     $("search-state").textContent = query ? this.#state() : "";
     $("search-more").hidden = !(next || incomplete || error);
-    $("search-more").textContent = next && !error ? "Show older results" : "Search again";
+    $("search-more").textContent = next && !error ? t("Show older results") : t("Search again");
   }
 
   #state() {
     const { isDue, next, incomplete, error } = this.#search;
-    const { size } = this.#results;
-    if (isDue) return "Searching…";
-    if (error?.code === "UNKNOWN_TYPE") return "This server cannot search yet. It needs a newer version.";
-    if (error) return `Not searched: ${error.reason}.`;
-    if (incomplete) return `${size > 0 ? counted(size, "result") : "Nothing"} so far. Not all messages have been searched yet.`;
-    if (next) return `${counted(size, "result")} so far, newest first.`;
-    return size > 0 ? `${counted(size, "result")}${size > 1 ? ", newest first" : ""}.` : "Nothing was found. Try fewer or shorter words.";
+    const count = this.#results.size;
+    if (isDue) return t("Searching…");
+    if (error?.code === "UNKNOWN_TYPE") return t("This server cannot search yet. It needs a newer version.");
+    if (error) return t("Not searched: {{reason}}.", { reason: error.reason });
+    if (incomplete && count === 0) return t("Nothing so far. Not all messages have been searched yet.");
+    if (incomplete) return tn("{{count}} result so far. Not all messages have been searched yet.", "{{count}} results so far. Not all messages have been searched yet.", { count });
+    if (next) return tn("{{count}} result so far, newest first.", "{{count}} results so far, newest first.", { count });
+    return count > 0 ? tn("{{count}} result.", "{{count}} results, newest first.", { count }) : t("Nothing was found. Try fewer or shorter words.");
   }
 
   #onKey(event) {

@@ -1,13 +1,15 @@
 // The switch between light, dark, and the colours of the system.
 
 import { keepForAll, ofAll } from "../model/memory.js";
+import { tc } from "../text/language.js";
 
-const THEMES = ["", "light", "dark"];
+const LABELS = { "": tc("colours", "as the system"), light: tc("colours", "light"), dark: tc("colours", "dark") };
+const THEMES = Object.keys(LABELS);
 
 export function offerThemes(button) {
   const show = (theme = "") => {
     document.documentElement.dataset.theme = theme;
-    button.lastChild.textContent = theme || "as the system";
+    button.lastChild.textContent = LABELS[theme];
   };
   button.onclick = () => {
     const theme = THEMES[(THEMES.indexOf(ofAll().theme ?? "") + 1) % THEMES.length];

@@ -7,6 +7,7 @@ import { hasUnkeptFiles } from "../model/file_store.js";
 import { isAllStored } from "../model/memory.js";
 import { confirmed } from "../widgets/dialog.js";
 import { $ } from "../widgets/dom.js";
+import { t } from "../text/language.js";
 
 const FETCH_MS = 5000;
 
@@ -33,8 +34,10 @@ export async function offerReload(oldest) {
 
 export function connectReload() {
   $("upgrade-reload").onclick = async () => {
-    const loss = isAllStored() ? hasUnkeptFiles() && "Your texts stay, but this browser could not store a file. You have to attach it again." : "This browser cannot store your drafts and unsent messages.";
-    if (!loss || (await confirmed(`Reload now? ${loss}`, "Reload"))) location.reload();
+    const question = isAllStored()
+      ? hasUnkeptFiles() && t("Reload now? Your texts stay, but this browser could not store a file. You have to attach it again.")
+      : t("Reload now? This browser cannot store your drafts and unsent messages.");
+    if (!question || (await confirmed(question, t("Reload")))) location.reload();
   };
   $("upgrade-close").onclick = () => {
     versions.dismissed = versions.oldest;

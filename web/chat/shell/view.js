@@ -9,6 +9,7 @@ import { forgetReadOut, showTitle } from "./attention.js";
 import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
 import { showGreeting } from "./greeting.js";
+import { t, tn } from "../text/language.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { isReading, jump, showComposer, threadPanel, timeline } from "./navigation.js";
 import { clearMemberList, drawMemberList } from "./member_list.js";
@@ -18,7 +19,6 @@ import { clearRooms, kindOf, showRooms } from "./room_list.js";
 import { people } from "../model/people.js";
 import { drawQuoted } from "../messages/quoted.js";
 import { chat } from "../model/state.js";
-import { counted } from "../text/text.js";
 import { whoTypes } from "../messages/typing.js";
 
 /** Who reads the open room, and whether the user can write there. @param {import("../model/rooms.js").Room} room */
@@ -32,8 +32,10 @@ function showStanding({ held, isVisited, isConversation, isNotes, whyNoWriting, 
   $("no-writing").hidden = !whyNoWriting;
   write("no-writing", whyNoWriting ?? "");
   const notes = [
-    isVisited && !isAsked && "You are reading as an admin. You are not a member, and will not be notified.",
-    outsiders > 0 && !people.isRestricted && `${counted(outsiders, "restricted guest")} can read this ${isConversation ? "conversation" : "room"}.`,
+    isVisited && !isAsked && t("You are reading as an admin. You are not a member, and will not be notified."),
+    outsiders > 0 && !people.isRestricted && (isConversation
+      ? tn("{{count}} restricted guest can read this conversation.", "{{count}} restricted guests can read this conversation.", { count: outsiders })
+      : tn("{{count}} restricted guest can read this room.", "{{count}} restricted guests can read this room.", { count: outsiders })),
   ].filter(Boolean);
   $("readers").hidden = notes.length === 0;
   write("readers", notes.join(" "));
@@ -43,18 +45,18 @@ function showTalk() {
   const { present, session } = chat;
   write("room-name", present.label);
   $("title").className = kindOf(present);
-  $("title").title = present.isLocked ? "A private room" : "";
-  write("topic", present.isNotes ? "Only you see these." : present.isPrivate ? statusOf(present.name) : withoutStyles(present.topic) || (present.listing?.description ?? ""));
+  $("title").title = present.isLocked ? t("A private room") : "";
+  write("topic", present.isNotes ? t("Only you see these.") : present.isPrivate ? statusOf(present.name) : withoutStyles(present.topic) || (present.listing?.description ?? ""));
   $("topic").title = $("topic").textContent;
   write("typing", whoTypes(present.id));
   showComposer();
   showStanding(present);
   $("waits").hidden = !present.waitsFor || present.isArchived;
   $("talk").classList.toggle("waiting", !$("waits").hidden);
-  write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. What you write is kept, and is delivered when that site is back.` : "");
+  write("waits", present.waitsFor ? t("This room waits for the site {{site}}. What you write is kept, and is delivered when that site is back.", { site: present.waitsFor }) : "");
   $("empty").hidden = $("composer").hidden || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
   $("to-end").hidden = (timeline.isAtEnd && !timeline.hasUnreadAbove) || present.held !== undefined;
-  write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ${timeline.hasUnreadAbove ? "↑" : "↓"}` : "To the newest ↓");
+  write("to-end", present.unread > 0 ? `${tn("{{count}} new message", "{{count}} new messages", { count: present.unread })} ${timeline.hasUnreadAbove ? "↑" : "↓"}` : `${t("To the newest")} ↓`);
 }
 
 function showPlaces(inboxBadge, rooms) {

@@ -5,13 +5,14 @@ import { Sheet, button, choice, confirmed, form, hint, labelled } from "../widge
 import { element } from "../widgets/dom.js";
 import { nameOf, people } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
+import { t } from "../text/language.js";
 
 // By the changes of ACCOUNT `access`.
-const WRITERS = { open: "Everybody who can read it", read_only: "Read-only: only chosen people" };
+const WRITERS = { open: t("Everybody who can read it"), read_only: t("Read-only: only chosen people") };
 
 /** @param {import("../model/rooms.js").Room} room */
 export function showWriters(room) {
-  const sheet = new Sheet("Who can write");
+  const sheet = new Sheet(t("Who can write"));
   /** @param {(string | object)[]} changes */
   const save = async (...changes) => {
     await Promise.all(changes.map((change) => ask("ACCOUNT", { kind: "access", room: room.id, change })));
@@ -22,25 +23,25 @@ export function showWriters(room) {
   /** @param {string} name */
   const row = (name) => {
     const about = element("p", {}, element("bdi", {}, nameOf(name)), element("small", {}, `@${name}`));
-    const question = `Remove @${name} from this private room? After a new invitation, this person can read it again.`;
-    const remove = async () => (!room.isLocked || (await confirmed(question, "Remove")) ? save({ exclude: name }) : undefined);
-    return element("li", {}, form({ name: "exclude", verb: "Remove" }, [about], remove));
+    const question = t("Remove {{name}} from this private room? After a new invitation, this person can read it again.", { name: `@${name}` });
+    const remove = async () => (!room.isLocked || (await confirmed(question, t("Remove"))) ? save({ exclude: name }) : undefined);
+    return element("li", {}, form({ name: "exclude", verb: t("Remove") }, [about], remove));
   };
   const view = async () => {
     const { rooms: [{ writers, writing = [] }] } = await ask("ROOMS", undefined, room.id);
     const select = choice("writers", WRITERS, writers ? "read_only" : "open");
-    const setting = form({ name: "writers", verb: "Save" }, [labelled("Who can write", select)], () => save(select.value));
+    const setting = form({ name: "writers", verb: t("Save") }, [labelled(t("Who can write"), select)], () => save(select.value));
     if (!writers) return [setting];
     await people.learn(writing);
     const add = () => choosePeople({
-      title: `Who may write in ${room.title}?`,
-      note: room.isLocked ? "They become members of this private room, if they are none yet." : "",
+      title: t("Who may write in {{room}}?", { room: room.title }),
+      note: room.isLocked ? t("They become members of this private room, if they are none yet.") : "",
       without: writing,
-      verb: (names) => (names.length > 0 ? "Let them write" : ""),
+      verb: (names) => (names.length > 0 ? t("Let them write") : ""),
       use: (names) => save(...names.map((invite) => ({ invite }))),
     });
-    const about = hint("The room is read-only. Accounts with the role moderator or admin can still write, and so can the people that you add.");
-    return [setting, about, element("ul", { className: "rows invited" }, ...writing.map(row)), button("Add people", add)];
+    const about = hint(t("The room is read-only. Accounts with the role moderator or admin can still write, and so can the people that you add."));
+    return [setting, about, element("ul", { className: "rows invited" }, ...writing.map(row)), button(t("Add people"), add)];
   };
   sheet.show(room.title, view);
 }

@@ -1,5 +1,7 @@
 // Labels of times and days, in the user's language and time zone.
 
+import { language, t } from "./language.js";
+
 const DAY_MS = 86_400_000;
 
 function formats() {
@@ -8,7 +10,7 @@ function formats() {
     let made;
     return {
       format(ms) {
-        made ??= new Intl.DateTimeFormat(undefined, options);
+        made ??= new Intl.DateTimeFormat(language.locale, options);
         return made.format(ms);
       },
     };
@@ -18,7 +20,7 @@ function formats() {
     full: format({ dateStyle: "full", timeStyle: "medium" }),
     day: format({ weekday: "long", day: "numeric", month: "long" }),
     oldDay: format({ dateStyle: "long" }),
-    date: format({ dateStyle: "medium" }),
+    short: format({ dateStyle: "medium", timeStyle: "short" }),
   };
 }
 
@@ -28,7 +30,7 @@ export const clockTime = (ms) => known.clock.format(ms);
 export const fullTime = (ms) => known.full.format(ms);
 
 // The date and the time, in few letters.
-export const shortTime = (ms) => `${known.date.format(ms)}, ${clockTime(ms)}`;
+export const shortTime = (ms) => known.short.format(ms);
 
 // The number of the local day of `ms`.
 export const dayOf = (ms) => Math.floor((ms - new Date(ms).getTimezoneOffset() * 60_000) / DAY_MS);
@@ -36,8 +38,8 @@ export const dayOf = (ms) => Math.floor((ms - new Date(ms).getTimezoneOffset() *
 // "Today", "Yesterday", a weekday with its date, or with the year when that is another one.
 export function dayName(ms, now = Date.now()) {
   const ago = dayOf(now) - dayOf(ms);
-  if (ago === 0) return "Today";
-  if (ago === 1) return "Yesterday";
+  if (ago === 0) return t("Today");
+  if (ago === 1) return t("Yesterday");
   const isThisYear = new Date(ms).getFullYear() === new Date(now).getFullYear();
   return (isThisYear ? known.day : known.oldDay).format(ms);
 }
