@@ -1,6 +1,7 @@
 // The files of a message: pictures, players, and downloads. A picture or a player has its size before it is loaded, so the timeline does not jump.
 
 import { addressOf, loadInto } from "./addresses.js";
+import { formatUnit, t } from "../text/language.js";
 import { element } from "../widgets/dom.js";
 import { signOf } from "../messages/icons.js";
 import { warn } from "../shell/notice.js";
@@ -20,7 +21,9 @@ const fileOf = new WeakMap();
 /** @param {number} bytes */
 export function sizeText(bytes) {
   const power = Math.min(3, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${["bytes", "KiB", "MiB", "GiB"][power]}`;
+  const size = Number((bytes / 1024 ** power).toFixed(1));
+  // Intl has no binary units.
+  return power === 0 ? formatUnit(size, "byte") : [t("{{size}} KiB", { size }), t("{{size}} MiB", { size }), t("{{size}} GiB", { size })][power - 1];
 }
 
 /** @param {HTMLElement} button of a picture */
@@ -33,7 +36,7 @@ async function view(button) {
 function open({ file }) {
   addressOf(file).then(
     (href) => element("a", { href, target: "_blank", rel: "noopener" }).click(),
-    ({ reason }) => warn(`The file cannot be opened: ${reason}.`),
+    ({ reason }) => warn(t("The file cannot be opened: {{reason}}.", { reason })),
   );
 }
 
@@ -80,7 +83,7 @@ export function filesView(files) {
   const buttons = files.map((shared) => {
     const title = `${isolated(shared.name)}, ${sizeText(shared.size)}`;
     const [kind = "sheet"] = KINDS.find(([, ending]) => ending.test(shared.name)) ?? [];
-    const parts = shared.media ? [picture(shared)] : [signOf(kind), element("bdi", {}, shared.name), " ", element("small", {}, sizeText(shared.size))];
+    const parts = shared.media ? [picture(shared)] : [signOf(kind), element("bdi", { dir: "ltr" }, shared.name), " ", element("small", {}, sizeText(shared.size))];
     const button = element("button", { type: "button", className: shared.media ? "picture" : "download", title }, ...parts);
     button.onclick = () => (shared.media ? view(button) : open(shared));
     fileOf.set(button, shared);

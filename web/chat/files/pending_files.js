@@ -10,6 +10,7 @@ import { numbered } from "../messages/commands.js";
 import { forgetFile, hasUnkeptFiles } from "../model/file_store.js";
 import { warn } from "../shell/notice.js";
 import { act, changed, chat } from "../model/state.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { Upload } from "./uploads.js";
 
@@ -64,9 +65,10 @@ export function followUnsent() {
     for (const { note } of uploads) needed.add(note.key);
     if (message.failure) continue;
     if (failed) {
-      message.failure = `${isolated(failed.note.name)} was not uploaded: ${failed.failure}`;
+      const values = { room: chat.rooms.get(message.room)?.title ?? message.room, file: isolated(failed.note.name), reason: failed.failure };
+      message.failure = t("{{file}} was not uploaded: {{reason}}", values);
       chat.connection?.save();
-      warn(`A message in ${chat.rooms.get(message.room)?.title ?? message.room} was not sent, because ${message.failure}.`);
+      warn(t("A message in {{room}} was not sent, because {{file}} was not uploaded: {{reason}}.", values));
     } else if (uploads.every(({ number }) => number)) {
       session.unsent.take(message.id);
       act(session.say(message.room, numbered(message.text, uploads), message.at));

@@ -3,6 +3,7 @@
 // until the user writes there.
 // Once the message is sent, pending_files.js takes them over.
 
+import { t, tn, translationOf } from "../text/language.js";
 import { element } from "../widgets/dom.js";
 import { draftOf, keepDraft } from "../model/drafts.js";
 import { forgetFile, keepFile, keptFile } from "../model/file_store.js";
@@ -64,9 +65,9 @@ export class Upload {
   constructor(note, file) {
     this.note = note;
     this.#file = file;
-    this.bar = element("progress", { aria: { label: `Upload of ${note.name}` } });
-    this.caution = element("small", { hidden: true, role: "status" }, "may contain its location");
-    this.node = element("li", {}, element("bdi", {}, note.name), this.caution);
+    this.bar = element("progress", { aria: { label: t("Upload of {{file}}", { file: note.name }) } });
+    this.caution = element("small", { hidden: true, role: "status" }, t("may contain its location"));
+    this.node = element("li", {}, element("bdi", { dir: "ltr" }, note.name), this.caution);
   }
 
   /** Starts the upload, unless it is running or has succeeded. */
@@ -85,7 +86,7 @@ export class Upload {
     this.caution.after(this.bar);
     const outcome = await this.#run(signal).then(
       (number) => ({ number }),
-      ({ reason }) => ({ failure: reason ?? "it cannot be read" }),
+      ({ reason }) => ({ failure: reason ?? t("it cannot be read") }),
     );
     if (signal.aborted) return;
     Object.assign(this, outcome);
@@ -107,7 +108,7 @@ export class Upload {
   async #run(signal) {
     this.#file ??= await keptFile(this.note.key);
     const file = this.#file;
-    if (!file) return Promise.reject({ reason: "this browser could not keep it, so attach it again" });
+    if (!file) return Promise.reject({ reason: t("this browser could not keep it, so attach it again") });
     if (file.type.startsWith("image/")) squareOf(file, THUMBNAIL_PIXELS).then((canvas) => this.node.querySelector("canvas") ?? this.node.prepend(canvas), () => {});
     const { blob, preview: small, width, height, mayHaveLocation } = await prepared(file);
     this.caution.hidden = !mayHaveLocation;
@@ -123,17 +124,18 @@ export class Upload {
     signal.throwIfAborted();
     this.note.reserved.push(file);
     this.onChange();
-    let reason = "no server answers";
+    let reason = t("no server answers");
     for (let left = ATTEMPTS; left > 0 && !signal.aborted; await new Promise((resolve) => setTimeout(resolve, RETRY_MS))) {
       // Like a text, a file waits for as long as there is no server.
       if (!chat.session?.isOnline) continue;
       const { status, responseText } = await put(path, blob, signal, report);
       if (status === 204) return file;
-      if (status) reason = status === 413 ? "the proxy in front of the servers allows no file of this size" : responseText.slice(0, 200).replace(/\.\s*$/, "");
+      const words = translationOf(responseText.trim()) ?? responseText.slice(0, 200).replace(/\.\s*$/, "");
+      if (status) reason = status === 413 ? t("the proxy in front of the servers allows no file of this size") : words;
       if (![0, 502, 503, 504].includes(status)) break;
       left -= 1;
     }
-    return Promise.reject({ reason: reason || "the server refuses it" });
+    return Promise.reject({ reason: reason || t("the server refuses it") });
   }
 }
 
@@ -231,7 +233,7 @@ export class Uploads {
   /** @param {File[]} files */
   #add(files) {
     const room = this.#room;
-    if (this.present.length + files.length > FILES_MAX) warn(`A message takes ${FILES_MAX} files. The others were left out.`);
+    if (this.present.length + files.length > FILES_MAX) warn(tn("A message takes {{count}} file. The others were left out.", "A message takes {{count}} files. The others were left out.", { count: FILES_MAX }));
     for (const file of files.slice(0, room ? FILES_MAX - this.present.length : 0)) {
       const kept = keep(file, file.name);
       keepDraft(this.#user, room, { files: [...draftOf(this.#user, room).files, kept] });
@@ -248,11 +250,11 @@ export class Uploads {
       keepDraft(this.#user, room, { files: draftOf(this.#user, room).files.filter((other) => other.key !== key) });
       this.#set(room, this.#byRoom.get(room)?.filter((other) => other !== upload) ?? []);
     };
-    upload.node.append(element("button", { type: "button", title: "Remove", aria: { label: `Remove ${name}` }, onclick: remove }, "×"));
+    upload.node.append(element("button", { type: "button", title: t("Remove"), aria: { label: t("Remove {{file}}", { file: name }) }, onclick: remove }, "×"));
     upload.onChange = () => {
       // The other tab may have uploaded the file. Sending tries again here.
       if (!upload.failure || isOfOtherTab) return;
-      warn(`${isolated(name)} was not uploaded: ${upload.failure}.`);
+      warn(t("{{file}} was not uploaded: {{reason}}.", { file: isolated(name), reason: upload.failure }));
       remove();
     };
     return upload;

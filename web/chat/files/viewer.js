@@ -1,6 +1,7 @@
 // Shows a picture as large as the window allows. The arrow keys lead to the others of its timeline, and a click shows its true size.
 
 import { copyOf, loadInto } from "./addresses.js";
+import { language, t } from "../text/language.js";
 import { openDialog } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 
@@ -14,13 +15,13 @@ export function showPictures(pictures, first) {
   const control = (label, text, onclick) => element("button", { type: "button", title: label, aria: { label }, onclick }, text);
   const title = element("p", { dir: "auto", role: "status" });
   const stage = element("div", { className: "stage", tabIndex: 0, autofocus: true });
-  const fail = () => title.replaceChildren("This picture cannot be loaded now.");
+  const fail = () => title.replaceChildren(t("This picture cannot be loaded now."));
   /** @param {number} step */
   const show = (step) => {
     at = (at + step + pictures.length) % pictures.length;
     const { file, name } = pictures[at];
     const image = element("img", { alt: name, onclick: () => image.classList.toggle("zoomed") });
-    title.textContent = pictures.length > 1 ? `${at + 1} of ${pictures.length} · ${name}` : name;
+    title.textContent = pictures.length > 1 ? t("{{number}} of {{total}} · {{file}}", { number: at + 1, total: pictures.length, file: name }) : name;
     stage.replaceChildren(image);
     loadInto(image, file, fail);
   };
@@ -30,12 +31,13 @@ export function showPictures(pictures, first) {
     element("a", { href, download: name }).click();
     setTimeout(URL.revokeObjectURL, SAVING_MS, href);
   };
-  const arrows = pictures.length > 1 ? [control("Previous picture", "←", () => show(-1)), control("Next picture", "→", () => show(1))] : [];
-  const ends = [control("Download", "Download", () => download().catch(fail)), control("Close", "×", () => dialog.close())];
-  const dialog = openDialog("viewer", "Picture", element("header", {}, title, ...arrows, ...ends), stage);
+  const [back, forth] = language.isRightToLeft ? "→←" : "←→";
+  const arrows = pictures.length > 1 ? [control(t("Previous picture"), back, () => show(-1)), control(t("Next picture"), forth, () => show(1))] : [];
+  const ends = [control(t("Download"), t("Download"), () => download().catch(fail)), control(t("Close"), "×", () => dialog.close())];
+  const dialog = openDialog("viewer", t("Picture"), element("header", {}, title, ...arrows, ...ends), stage);
   stage.onclick = ({ target }) => target === stage && dialog.close();
   dialog.onkeydown = ({ key }) => {
-    if (/^Arrow(Left|Right)$/.test(key) && !stage.querySelector(".zoomed")) show(key === "ArrowLeft" ? -1 : 1);
+    if (/^Arrow(Left|Right)$/.test(key) && !stage.querySelector(".zoomed")) show((key === "ArrowLeft") === language.isRightToLeft ? 1 : -1);
   };
   show(0);
 }

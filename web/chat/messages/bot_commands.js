@@ -4,6 +4,7 @@ import { labelOf } from "../model/directory.js";
 import { nameOf } from "../model/people.js";
 import { ask, changed, chat } from "../model/state.js";
 import { say, visiblePanel, warn } from "../shell/notice.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { $, element, place } from "../widgets/dom.js";
 import { showWords } from "./words.js";
@@ -55,7 +56,7 @@ function removeCards(isMeant) {
 /** @param {{view: string, key: string}} card @param {string} label @param {string} [className] @returns {HTMLElement} the body of the new card */
 function addCard({ view, key }, label, className = "") {
   const body = element("div", { className: "body", dir: "auto" });
-  const close = element("button", { type: "button", className: "close", ariaLabel: "Close the reply", title: "Close" }, "×");
+  const close = element("button", { type: "button", className: "close", ariaLabel: t("Close the reply"), title: t("Close") }, "×");
   const node = element("div", { className }, close, element("small", {}, label), body);
   close.onclick = () => removeCards((card) => card.node === node);
   removeCards((card) => card.isOld && card.view === view);
@@ -76,8 +77,8 @@ export function runCommand(name, text, composer) {
   expectReply(name);
   ask("COMMAND", { kind: "run", name, text }, room?.id).catch((/** @type {{reason: string}} */ { reason }) => {
     if (!chat.session) return;
-    addCard({ view, key: line }, `No answer: ${reason.replace(/\.$/, "")}.`, "failed").textContent = line;
-    if (chat.present !== room) warn(`/${name} got no answer.`);
+    addCard({ view, key: line }, t("No answer: {{reason}}.", { reason }), "failed").textContent = line;
+    if (chat.present !== room) warn(t("{{command}} got no answer.", { command: `/${name}` }));
     else if (composer.isIdle) composer.append(line);
   });
 }
@@ -91,7 +92,11 @@ export function showBotReply({ name, content: { id = "", text, replaces } }) {
   // A click can come from a list. The id of a command has a conversation in the place of a room that the bot may not read.
   const origin = isCommand && !isDirect ? undefined : origins.get(trigger);
   const view = origin ?? (chat.rooms.has(room) ? room : presentView());
-  const does = isCommand ? `answers /${trigger}` : `writes ${isDirect ? "to you" : `in ${isolated(labelOf(room))}`}`;
-  showWords(addCard({ view, key }, `${bot} ${does}. Only you see this, and it is not stored.`), text, chat.session.name, text.length);
-  if (view !== presentView()) say(`${bot} has a private reply for you in ${isolated(chat.rooms.get(view)?.title ?? "the list in which you clicked")}.`);
+  let label = t("{{bot}} writes in {{room}}. Only you see this, and it is not stored.", { bot, room: isolated(labelOf(room)) });
+  if (isDirect) label = t("{{bot}} writes to you. Only you see this, and it is not stored.", { bot });
+  if (isCommand) label = t("{{bot}} answers {{command}}. Only you see this, and it is not stored.", { bot, command: `/${trigger}` });
+  showWords(addCard({ view, key }, label), text, chat.session.name, text.length);
+  if (view === presentView()) return;
+  const title = chat.rooms.get(view)?.title;
+  say(title ? t("{{bot}} has a private reply for you in {{room}}.", { bot, room: isolated(title) }) : t("{{bot}} has a private reply for you in the list in which you clicked.", { bot }));
 }

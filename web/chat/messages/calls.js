@@ -3,6 +3,7 @@
 import { home } from "../model/home.js";
 import { chatNow } from "../session/chat_time.js";
 import { randomHex } from "../session/session_state.js";
+import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { button, openDialog } from "../widgets/dialog.js";
 import { element, icon } from "../widgets/dom.js";
@@ -27,17 +28,17 @@ export const isRecent = (at) => chatNow() - at < RECENT_MS;
 
 /** @param {string} link @param {number} at */
 export function callView(link, at) {
-  if (isRecent(at)) return joinLink(link, "Join the call");
-  return Object.assign(joinLink(link, "A call, over an hour ago"), { className: "join past" });
+  if (isRecent(at)) return joinLink(link, t("Join the call"));
+  return Object.assign(joinLink(link, t("A call, over an hour ago")), { className: "join past" });
 }
 
 /** Asks, and then opens a new meeting and posts its link. @param {string} title of the room @param {(text: string) => void} post */
 export function startCall(title, post) {
   const link = home.meeting + randomHex(16);
-  const start = joinLink(link, "Start the call");
-  const question = `Start a call in ${isolated(title)}? The meeting opens in a new tab, and the others get its link.`;
-  const answers = element("div", { className: "buttons" }, button("Cancel", () => dialog.close()), start);
-  const dialog = openDialog("question", "Start a call", element("div", {}, element("p", {}, question), answers));
+  const start = joinLink(link, t("Start the call"));
+  const question = t("Start a call in {{room}}? The meeting opens in a new tab, and the others get its link.", { room: isolated(title) });
+  const answers = element("div", { className: "buttons" }, button(t("Cancel"), () => dialog.close()), start);
+  const dialog = openDialog("question", t("Start a call"), element("div", {}, element("p", {}, question), answers));
   start.onclick = () => {
     dialog.close();
     post(`\u0001TAGS +roundtable/call\u0001${WORDS}${link}`);

@@ -2,6 +2,7 @@
 
 import { home } from "../model/home.js";
 import { people } from "../model/people.js";
+import { formatList, t } from "../text/language.js";
 import { isName, withoutMentionMarks } from "../text/text.js";
 
 // What the user does, in the form that IRC uses.
@@ -30,6 +31,8 @@ export const namesOf = (files) => files.map(({ name }) => name).join(", ");
 export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=\u0001${text.trim() ? text : namesOf(files)}`;
 // Such a message with the numbers of its `files`, each {number}.
 export const numbered = (text, files) => text.replace("+roundtable/files=", `+roundtable/files=${files.map(({ number }) => number)}`);
+// A reminder as the servers will send it.
+export const asReminder = (text) => tagged("+roundtable/reminder", text);
 // The root of a reply that this page has written.
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // Whether a message has the tag +roundtable/`name`.
@@ -95,11 +98,11 @@ export const asTyped = (text) => text.replace(SLASHED, "$1/$2$3$4");
 
 /**
  * The text to post for `line`, in a field that runs no commands. For a command, it throws an error with a hint.
- * @param {string} line @param {string} how ends the sentence "A command cannot be …" @returns {string}
+ * @param {string} line @param {string} refusal says that a command cannot be used here @returns {string}
  */
-export function textOnly(line, how) {
+export function textOnly(line, refusal) {
   const { text } = split(line);
-  if (text === undefined) throw new Error(`A command cannot be ${how}. Begin with // to send this text.`);
+  if (text === undefined) throw new Error(`${refusal} ${t("Begin with // to send this text.")}`);
   return text;
 }
 
@@ -110,24 +113,26 @@ export function parse(line, hasFiles = false) {
   if (text !== undefined) return { text };
   const words = ["topic", "away", "nick"].includes(word) ? withoutMentionMarks(rest) : rest;
   const command = home.commands.has(word) ? { ofBot: word, words } : builtIn(word, words);
-  return hasFiles && !command.wrong && command.text === undefined ? { wrong: `/${word} takes no files.` } : command;
+  return hasFiles && !command.wrong && command.text === undefined ? { wrong: t("{{command}} takes no files.", { command: `/${word}` }) } : command;
 }
 
 function builtIn(word, rest) {
   const found = addressed(rest.replace(/^@/, ""));
   const { user, more, rivals = doubted(rest, found, word !== "msg") } = found;
-  const wrong = rivals ? `That can mean @${rivals.join(" or @")}. Give one of these, with its @.` : `/${word} needs the name of a user.`;
+  const wrong = rivals
+    ? t("That can mean {{names}}. Give one of these, with its @.", { names: formatList(rivals.map((name) => `@${name}`), "disjunction") })
+    : t("{{command}} needs the name of a user.", { command: `/${word}` });
   const ofUser = (made) => (isName(user) && !rivals && (!more || ["msg", "kick"].includes(word)) ? made : { wrong });
   switch (word) {
     case "me":
-      return rest ? { text: action(rest) } : { wrong: "/me needs a text." };
+      return rest ? { text: action(rest) } : { wrong: t("{{command}} needs a text.", { command: "/me" }) };
     case "msg":
       return ofUser({ to: user, text: more });
     case "topic":
-      if (!rest) return { wrong: "/topic needs a text. /topic -delete removes the topic." };
+      if (!rest) return { wrong: t("{{command}} needs a text. {{deleteCommand}} removes the topic.", { command: "/topic", deleteCommand: "/topic -delete" }) };
       return { type: "TOPIC", content: { text: rest === "-delete" ? "" : rest } };
     case "nick":
-      return rest ? { type: "RENAME", words: rest } : { wrong: "/nick needs a name." };
+      return rest ? { type: "RENAME", words: rest } : { wrong: t("{{command}} needs a name.", { command: "/nick" }) };
     case "away":
       return { type: "AWAY", content: { text: rest } };
     case "kick":
@@ -144,14 +149,14 @@ function builtIn(word, rest) {
     case "call":
     case "mute":
     case "unmute":
-      return rest ? { wrong: `/${word} takes no text.` } : { wish: word };
+      return rest ? { wrong: t("{{command}} takes no text.", { command: `/${word}` }) } : { wish: word };
     case "remind":
       return { wish: word, words: rest };
     case "":
-      return { wrong: "A command has no space after its slash. Begin with // to send this text." };
+      return { wrong: t("A command has no space after its slash. Begin with // to send this text.") };
     case "later":
-      return { wrong: "The clock beside the message box sends a text later." };
+      return { wrong: t("The clock beside the message box sends a text later.") };
     default:
-      return { wrong: `There is no /${word}. /help lists the commands. Begin with // to send this text.` };
+      return { wrong: t("There is no {{command}}. {{helpCommand}} lists the commands. Begin with // to send this text.", { command: `/${word}`, helpCommand: "/help" }) };
   }
 }

@@ -3,11 +3,12 @@
 import { askDirectory, labelOf } from "../model/directory.js";
 import { home } from "../model/home.js";
 import { chat } from "../model/state.js";
+import { t } from "../text/language.js";
 
 const COMMANDS = {
-  msg: "a private message", me: "an action", invite: "invite somebody", topic: "set the topic", away: "say that you are away",
-  mute: "mute this room", unmute: "undo that", remind: "set a reminder", call: "start a call", help: "keys and commands",
-  kick: "remove somebody", op: "make a moderator", deop: "undo that", nick: "change a guest’s name",
+  msg: t("a private message"), me: t("an action"), invite: t("invite somebody"), topic: t("set the topic"), away: t("say that you are away"),
+  mute: t("mute this room"), unmute: t("undo that"), remind: t("set a reminder"), call: t("start a call"), help: t("keys and commands"),
+  kick: t("remove somebody"), op: t("make a moderator"), deop: t("undo that"), nick: t("change a guest’s name"),
 };
 // Accounts have a status, a display name and the list of members for these.
 const OF_GUESTS = ["away", "nick", "op", "deop"];
@@ -21,7 +22,7 @@ function offer(typed, choices) {
 /** @param {string} before */
 export function commandNames(before) {
   const commands = Object.entries(COMMANDS).filter(([name]) => !(chat.session?.hasAccount && OF_GUESTS.includes(name)));
-  const ofBots = [...home.commands].map(([name, { bot, hint }]) => [name, hint ?? `a command of @${bot}`]);
+  const ofBots = [...home.commands].map(([name, { bot, hint }]) => [name, hint ?? t("a command of {{bot}}", { bot: `@${bot}` })]);
   return /^\/[\w-]*$/.test(before) ? offer(before, [...ofBots, ...commands].map(([name, note]) => [`/${name}`, note])) : undefined;
 }
 

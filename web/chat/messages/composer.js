@@ -9,6 +9,7 @@ import { Formatting, tool } from "./formatting.js";
 import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
 import { subjectOf, withCopy } from "./quoting.js";
+import { t, tn } from "../text/language.js";
 import { confirmed } from "../widgets/dialog.js";
 import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
@@ -18,11 +19,11 @@ import { draftOf, keepDraft, onOtherTab } from "../model/drafts.js";
 import { people } from "../model/people.js";
 import { changed, chat } from "../model/state.js";
 import { suggest } from "../widgets/suggestions.js";
-import { counted, folded } from "../text/text.js";
+import { folded } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
 
 const SUGGESTED_MAX = 8;
-const EVERYBODY = { here: "everybody who is here now", channel: "everybody who has this room" };
+const EVERYBODY = { here: t("everybody who is here now"), channel: t("everybody who has this room") };
 
 // A mention, or the user of a command: up to four words.
 const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/iu;
@@ -45,7 +46,7 @@ export async function userNames(before) {
   if (first === typed || searched.first !== first) searched = { first, hasMore: people.search(first) };
   if ((await searched.hasMore) && first !== typed) await people.search(typed);
   const found = people.find(typed).filter((one) => !typed.includes(" ") || folded(one.display_name ?? "").includes(folded(typed)));
-  const groups = [...[...home.groups].map(([name, users]) => [name, counted(users.length, "member")]), ...(isConversation ? [] : Object.entries(EVERYBODY))];
+  const groups = [...[...home.groups].map(([name, users]) => [name, tn("{{count}} member", "{{count}} members", { count: users.length })]), ...(isConversation ? [] : Object.entries(EVERYBODY))];
   const all = whole === words ? [] : groups.filter(([name]) => name.startsWith(typed)).map(([name, note]) => ({ text: exact(name), label: `@${name}`, note }));
   // After a whole name, Enter sends, unless it is also the beginning of another one.
   const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
@@ -68,7 +69,7 @@ export class Composer {
   // Whether the last attempt to send has left the text in the field.
   #wasRefused = false;
   #quotation = new DraftQuotation(() => this.#address(""));
-  #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: "Preview" } });
+  #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: t("Preview") } });
 
   // `hooks`: say(text, {uploads, reference}) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
@@ -76,7 +77,7 @@ export class Composer {
     Object.assign(this, { form, field, hooks, room: "", user: "" });
     this.uploads = new Uploads(form);
     this.#formatting = new Formatting(field);
-    const previewButton = tool("preview", "Preview", () => {
+    const previewButton = tool("preview", t("Preview"), () => {
       this.#formatting.endTyping();
       this.#preview.hidden = !this.#preview.hidden;
       previewButton.ariaPressed = String(!this.#preview.hidden);
@@ -165,18 +166,18 @@ export class Composer {
 
   // Makes `message` of `room` the quotation of the draft. Servers without quotations get a copy in the text.
   quote({ id, isConversation }, message) {
-    if (this.#edit) return warn("Finish or cancel your edit first.");
+    if (this.#edit) return warn(t("Finish or cancel your edit first."));
     const { room } = this;
     const { disabled, bot } = people.accounts.get(message.sender) ?? {};
     this.#address(message.isMine || isConversation || disabled || bot ? "" : exact(message.sender));
     const answer = subjectOf(id, message).then(({ original, reference }) => {
       if (reference) return reference;
-      if (room !== this.room || this.#edit) throw new Error("You have left the draft.");
+      if (room !== this.room || this.#edit) throw new Error(t("You have left the draft."));
       return void this.append(`${withCopy(original)}\n`);
     });
     return this.#quotation.expect(answer.catch((error) => {
       if (room === this.room && !this.#edit) this.#address("");
-      warn(`Nothing was quoted. ${error.message}`);
+      warn(`${t("Nothing was quoted.")} ${error.message}`);
     }));
   }
 
@@ -190,19 +191,19 @@ export class Composer {
 
   // The line to send. Undefined if it is a command beside a quotation, or if that has no reference yet: `again` is called once it has.
   #line(again) {
-    if (this.#follow()) return void warn("Another tab has changed this draft, so nothing was sent.");
+    if (this.#follow()) return void warn(t("Another tab has changed this draft, so nothing was sent."));
     const [{ room, field: { value } }, { isEmpty, request }] = [this, this.#quotation];
     const line = withoutEmptyItem(value);
     if (this.#edit || isEmpty) return line.trimEnd();
     if (request) {
-      if (!chat.session.isOnline) warn("The quotation needs a connection. Your message stays in the field until then.");
+      if (!chat.session.isOnline) warn(t("The quotation needs a connection. Your message stays in the field until then."));
       request.then(() => room === this.room && value === this.field.value && this.#quotation.reference && again());
       return undefined;
     }
     try {
       // A command that is typed after the author's mention must not be posted either.
       const [mention = ""] = AUTHOR.exec(line) ?? [];
-      const text = textOnly(line.slice(mention.length).trimEnd(), "sent with a quotation");
+      const text = textOnly(line.slice(mention.length).trimEnd(), t("A command cannot be sent with a quotation."));
       return mention ? mention + text : line.trimEnd();
     } catch ({ message }) {
       return void warn(message);
@@ -220,7 +221,7 @@ export class Composer {
     this.#formatting.endTyping();
     const { user, room, field: { value } } = this;
     if (this.#line(() => this.sendLater()) === undefined) return;
-    if (this.uploads.present.length > 0) warn("A message with files cannot be sent later.");
+    if (this.uploads.present.length > 0) warn(t("A message with files cannot be sent later."));
     else {
       const draft = JSON.stringify(draftOf(user, room));
       const isOutdated = () => JSON.stringify(draftOf(user, room)) !== draft;
@@ -246,14 +247,14 @@ export class Composer {
 
   async #cancelEdit() {
     const edit = this.#edit;
-    const mayEnd = this.field.value === edit.original || (await confirmed("Discard your changes?", "Discard", "Keep editing"));
+    const mayEnd = this.field.value === edit.original || (await confirmed(t("Discard your changes?"), t("Discard"), t("Keep editing")));
     if (mayEnd && edit === this.#edit) this.#showDraft();
     this.field.focus();
   }
 
   async #removeEdited() {
     const edit = this.#edit;
-    if (!(await confirmed("Delete this message for everybody?", "Delete")) || edit !== this.#edit) return;
+    if (!(await confirmed(t("Delete this message for everybody?"), t("Delete"))) || edit !== this.#edit) return;
     this.#showDraft();
     edit.remove();
   }
@@ -286,7 +287,7 @@ export class Composer {
 
   #saveEdit(line) {
     try {
-      this.#edit.save(textOnly(line, "the new text of a message"));
+      this.#edit.save(textOnly(line, t("A command cannot be the new text of a message.")));
       this.#showDraft();
     } catch ({ message }) {
       warn(message);
@@ -319,7 +320,7 @@ export class Composer {
   #draw() {
     this.#fit();
     if (this.#preview.hidden) this.#preview.replaceChildren();
-    else withEmoji(this.field.value).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, "A preview of your message appears here.")));
+    else withEmoji(this.field.value).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, t("A preview of your message appears here."))));
   }
 
   #keep(room, text) {

@@ -4,6 +4,7 @@ import { ask, chat } from "../model/state.js";
 import { warn } from "../shell/notice.js";
 import { labelledLink } from "../text/formatted.js";
 import { urlOf } from "../text/links.js";
+import { t } from "../text/language.js";
 import { confirmed } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { expectReply } from "./bot_commands.js";
@@ -24,16 +25,16 @@ import { showWords } from "./words.js";
  * @typedef {{control: Control, node: HTMLElement}} Drawn
  */
 
-const OUTDATED = "Nothing was sent, because the message has changed meanwhile. Look at it again.";
+const OUTDATED = t("Nothing was sent, because the message has changed meanwhile. Look at it again.");
 
 /** Equal for a control that an edit has at most moved. @param {Control} control */
 const keyOf = (control) => JSON.stringify({ ...control, line: undefined });
 
 /** @param {Confirmation} confirmation @param {string} me */
 function isAgreed({ title, text, yes, no, style = "primary" }, me) {
-  const [heading, body] = [title || "Are you sure?", element("div", { className: "body", dir: "auto" })];
+  const [heading, body] = [title || t("Are you sure?"), element("div", { className: "body", dir: "auto" })];
   showWords(body, text, me, text.length);
-  return confirmed(`${heading} ${body.textContent}`, yes || "Yes", no || "Cancel", style, [element("h2", { dir: "auto" }, heading), body]);
+  return confirmed(`${heading} ${body.textContent}`, yes || t("Yes"), no || t("Cancel"), style, [element("h2", { dir: "auto" }, heading), body]);
 }
 
 /** Its first option is the label, which clears the choice. @param {Control} control @param {(value: string) => Promise<boolean>} choose */
@@ -144,7 +145,7 @@ export class Controls {
     this.#report(node, "");
     expectReply(`=${index}`);
     return ask("COMMAND", { kind: "click", index, id, group, value, menus }, room).then(() => true, (/** @type {{code: string, reason: string}} */ { code, reason }) => {
-      const sentence = `No answer: ${reason.replace(/\.$/, "")}.`;
+      const sentence = t("No answer: {{reason}}.", { reason });
       if (code === "NOT_FOUND") warn(OUTDATED);
       else if (node.isConnected) this.#report(node, sentence);
       else warn(sentence);

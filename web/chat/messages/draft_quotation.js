@@ -1,12 +1,13 @@
 // The quotation of a message that is being written: a card above the field. Its reference is stored with the draft.
 
 import { draftOf, keepDraft } from "../model/drafts.js";
+import { t } from "../text/language.js";
 import { element } from "../widgets/dom.js";
 import { placeholder } from "./linked_view.js";
 import { previewOf } from "./quoted.js";
 
 export class DraftQuotation {
-  node = element("div", { className: "quoting", role: "group", hidden: true, aria: { label: "Quotation" } });
+  node = element("div", { className: "quoting", role: "group", hidden: true, aria: { label: t("Quotation") } });
   /** Of the open draft. @type {string | undefined} */
   reference;
   /** The requests for a reference that have no answer yet, by user and draft. @type {Map<string, Promise<unknown>>} */
@@ -17,7 +18,7 @@ export class DraftQuotation {
 
   /** @param {() => void} onRemove is called when the user has removed the card */
   constructor(onRemove) {
-    this.#remove = element("button", { type: "button", name: "unquote", title: "Remove", aria: { label: "Remove the quotation" } }, "×");
+    this.#remove = element("button", { type: "button", name: "unquote", title: t("Remove"), aria: { label: t("Remove the quotation") } }, "×");
     this.#remove.onclick = () => {
       this.set(this.#draft, undefined);
       onRemove();

@@ -2,6 +2,7 @@
 
 import { warn } from "../shell/notice.js";
 import { addressOf, allPieces, continued, isInCode, labelIn, linked, replaced, toggled, toggledLines, withOneMarker } from "../text/editing.js";
+import { t, tc } from "../text/language.js";
 import { SEPARATOR } from "../text/marks.js";
 import { markdownOfHtml } from "../text/pasted.js";
 import { BOLD, CODE, ITALIC, SIGNS } from "../text/pieces.js";
@@ -37,19 +38,19 @@ export class Formatting {
   /** @param {HTMLTextAreaElement} field */
   constructor(field) {
     this.field = field;
-    const emoji = tool("react", "Add an emoji", () => this.#pickEmoji(emoji));
+    const emoji = tool("react", t("Add an emoji"), () => this.#pickEmoji(emoji));
     // A tap must not take the focus, or a phone would hide its keyboard.
-    this.bar = element("div", { className: "formats", role: "group", aria: { label: "Formatting" }, onmousedown: () => false },
+    this.bar = element("div", { className: "formats", role: "group", aria: { label: t("Formatting") }, onmousedown: () => false },
       emoji,
-      tool("bold", "Bold", () => this.#toggle(BOLD)),
-      tool("italic", "Italic", () => this.#toggle(ITALIC)),
-      tool("code", "Code", () => this.#toggle(CODE)),
-      tool("link", "Link", () => this.#askForLink()),
-      tool("list", "List", () => this.show(toggledLines(this.draft, "list"))),
-      tool("quote", "Quote", () => this.show(toggledLines(this.draft, "quote"))),
+      tool("bold", t("Bold"), () => this.#toggle(BOLD)),
+      tool("italic", t("Italic"), () => this.#toggle(ITALIC)),
+      tool("code", tc("formatting", "Code"), () => this.#toggle(CODE)),
+      tool("link", tc("formatting", "Link"), () => this.#askForLink()),
+      tool("list", tc("formatting", "List"), () => this.show(toggledLines(this.draft, "list"))),
+      tool("quote", tc("formatting", "Quote"), () => this.show(toggledLines(this.draft, "quote"))),
     );
     // On a phone, the style sheet folds the bar away behind this button.
-    this.fold = Object.assign(tool("fold", "Formatting", () => {
+    this.fold = Object.assign(tool("fold", t("Formatting"), () => {
       this.fold.ariaExpanded = String(this.fold.ariaExpanded === "false");
     }), { ariaExpanded: "false", onmousedown: () => false });
     field.addEventListener("keydown", (event) => {
@@ -75,7 +76,7 @@ export class Formatting {
     const { value } = field;
     field.focus();
     if (!draft) {
-      warn("Markdown cannot express this formatting here.");
+      warn(t("Markdown cannot express this formatting here."));
       return;
     }
     // By code points, so that no emoji is cut in half.
@@ -195,18 +196,18 @@ export class Formatting {
   #askForLink() {
     this.endTyping();
     const { draft } = this;
-    const sheet = new Sheet("Add a link");
+    const sheet = new Sheet(t("Add a link"));
     const label = element("input", { name: "label", dir: "auto", value: labelIn(draft), autocomplete: "off" });
-    const address = element("input", { name: "address", inputMode: "url", autocapitalize: "none", autocomplete: "off", required: true, autofocus: true });
+    const address = element("input", { name: "address", dir: "ltr", inputMode: "url", autocapitalize: "none", autocomplete: "off", required: true, autofocus: true });
     const add = async () => {
       const typed = address.value.trim();
       const url = addressOf(typed) ?? (/^[^\s:/]+\.\w/.test(typed) ? addressOf((/^[^/]+@/.test(typed) ? "mailto:" : "https://") + typed) : undefined);
-      if (!url) throw new Error("Give an address such as https://example.org/plan.");
+      if (!url) throw new Error(t("Give an address such as https://example.org/plan."));
       sheet.dialog.close();
       this.show(linked(draft, label.value, url));
       return undefined;
     };
-    sheet.show("Add a link", () => [form({ name: "add-link", verb: "Add", className: "primary" }, [labelled("Address", address), labelled("Text", label)], add)]);
+    sheet.show(t("Add a link"), () => [form({ name: "add-link", verb: t("Add"), className: "primary" }, [labelled(tc("link", "Address"), address), labelled(t("Text"), label)], add)]);
   }
 
   /** @param {HTMLElement} button */

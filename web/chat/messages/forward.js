@@ -6,6 +6,7 @@ import { bytesOf } from "../files/addresses.js";
 import { Upload, keep } from "../files/uploads.js";
 import { ask, chat } from "../model/state.js";
 import { say } from "../shell/notice.js";
+import { t, tc, translationOf } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -24,7 +25,7 @@ async function download({ file, name }) {
   try {
     return { name, bytes: await bytesOf(file) };
   } catch {
-    throw new Error(`Nothing was sent, because the file ${isolated(name)} cannot be loaded.`);
+    throw new Error(t("Nothing was sent, because the file {{file}} cannot be loaded.", { file: isolated(name) }));
   }
 }
 
@@ -32,21 +33,21 @@ async function download({ file, name }) {
 async function post(id, text, { reference, files = [] }) {
   if (!chat.session?.isIn(id)) {
     const { rooms: [listing] = [] } = await ask("ROOMS", undefined, id).catch(() => ({}));
-    if (listing?.no_writing) throw new Error(listing.no_writing);
+    if (listing?.no_writing) throw new Error(translationOf(listing.no_writing) ?? listing.no_writing);
     chat.roster?.open(chat.roster.enter(id), true);
   }
-  if (chat.session?.unsent.isFull) throw new Error("Too many messages wait for a server.");
+  if (chat.session?.unsent.isFull) throw new Error(t("Too many messages wait for a server."));
   send(id, text, { reference, uploads: files.map(({ name, bytes }) => new Upload({ ...keep(bytes, name), reserved: [] }, bytes)) });
 }
 
 /** @param {HTMLDialogElement} dialog @param {Awaited<ReturnType<typeof subjectOf>>} subject */
 function viewOf(dialog, { original, reference }) {
   const aboutCopy = original.files
-    ? "A copy has the text and the files. It stays as it is when the message is edited or deleted."
-    : "A copy stays as it is when the message is edited or deleted.";
+    ? t("A copy has the text and the files. It stays as it is when the message is edited or deleted.")
+    : t("A copy stays as it is when the message is edited or deleted.");
   const copy = element("input", { type: "checkbox", name: "copy" });
   const offer = element("div", { className: "offer", role: "status", hidden: true },
-    element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, "Send a copy instead"), hint(aboutCopy));
+    element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, t("Send a copy instead")), hint(aboutCopy));
   const comment = element("textarea", { name: "comment", dir: "auto", rows: 2 });
   suggest(comment, userNames);
   const check = async (/** @type {string} */ id) => {
@@ -61,23 +62,23 @@ function viewOf(dialog, { original, reference }) {
   });
   const submit = async () => {
     const [{ value: id, text: title }, wasWarned, isCopy] = [list.selectedOptions[0], !offer.hidden, copy.checked || !reference];
-    const words = textOnly(comment.value.trim(), "a comment");
+    const words = textOnly(comment.value.trim(), t("A command cannot be a comment."));
     const now = await check(id);
     const files = isCopy ? await Promise.all((now.original.files ?? []).map(download)) : [];
-    if (!dialog.open || (now.hasOutsiders && !wasWarned)) return "Nothing was sent yet. Choose whether to send a copy.";
+    if (!dialog.open || (now.hasOutsiders && !wasWarned)) return t("Nothing was sent yet. Choose whether to send a copy.");
     await (isCopy ? post(id, withCopy(now.original, words), { files }) : post(id, words, { reference }));
     dialog.close();
-    say(`Forwarded to ${isolated(title)}.`);
+    say(t("Forwarded to {{room}}.", { room: isolated(title) }));
     return undefined;
   };
   return [
-    ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint("This text is sent as a copy, which all recipients can read."), hint(aboutCopy)]),
-    form({ name: "forward", verb: "Forward", className: "primary" }, [labelled("To", query), list, offer, labelled("Comment", comment)], submit),
+    ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint(t("This text is sent as a copy, which all recipients can read.")), hint(aboutCopy)]),
+    form({ name: "forward", verb: t("Forward"), className: "primary" }, [labelled(tc("recipient", "To"), query), list, offer, labelled(t("Comment"), comment)], submit),
   ];
 }
 
 /** @param {string} id of the message's room @param {import("./quoting.js").Message} message */
 export function forward(id, message) {
-  const sheet = new Sheet("Forward");
-  sheet.show("Forward", async () => viewOf(sheet.dialog, await subjectOf(id, message)));
+  const sheet = new Sheet(t("Forward"));
+  sheet.show(t("Forward"), async () => viewOf(sheet.dialog, await subjectOf(id, message)));
 }

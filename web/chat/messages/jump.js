@@ -6,6 +6,7 @@
 
 import { chatUrl } from "../model/chat_url.js";
 import { readOut } from "../shell/attention.js";
+import { t } from "../text/language.js";
 import { $ } from "../widgets/dom.js";
 import { Excerpt } from "../model/excerpt.js";
 import { home } from "../model/home.js";
@@ -44,10 +45,10 @@ export async function copyLink(room, seq) {
   const link = await linkTo(room, seq);
   try {
     await navigator.clipboard.writeText(link);
-    readOut("The link is copied.");
+    readOut(t("The link is copied."));
     return true;
   } catch {
-    warn(`The browser does not let the page copy. This is the link: ${link}`);
+    warn(t("The browser does not let the page copy. This is the link: {{link}}", { link }));
     return false;
   }
 }
@@ -118,10 +119,10 @@ export class Jump {
     const message = room.messages.find((one) => one.seq === seq);
     if (message?.text === null && room.detailsOf(seq)?.replies > 0) return;
     if (message && message.text !== null) {
-      readOut(`${nameOf(message.sender)} in ${room.title}: ${lineOf(message.text)}`);
+      readOut(t("{{name}} in {{room}}: {{text}}", { name: nameOf(message.sender), room: room.title, text: lineOf(message.text) }));
       return;
     }
-    explain("This message was deleted, or is no longer stored.");
+    explain(t("This message was deleted, or is no longer stored."));
     this.hooks.gone(seq);
   }
 
@@ -135,7 +136,7 @@ export class Jump {
     if (excerpt !== this.excerpt) return;
     if (error) {
       this.hooks.failed();
-      explain(`The messages cannot be shown: ${error.reason}.`);
+      explain(t("The messages cannot be shown: {{reason}}.", { reason: error.reason }));
     } else then(result);
     this.hooks.changed();
   }

@@ -4,27 +4,30 @@ import { filesView } from "../files/file_view.js";
 import { labelOf } from "../model/directory.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
+import { language, t } from "../text/language.js";
 import { clockTime, dayOf, shortTime } from "../text/times.js";
 import { element, icon } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { commentOf, hasTag, referenceIn, wordsOf } from "./commands.js";
 import { hashOf } from "./jump.js";
 import { chainOf, linksIn } from "./linked.js";
-import { knowledgeFor, showWords } from "./words.js";
+import { knowledgeFor, showMessage } from "./words.js";
 
 /** @typedef {import("./linked.js").Link} Link @typedef {import("./linked.js").Linked} Linked */
 
 const TEXT_MAX = 600;
+// A card has the direction of the page, and does not decide that of the message around it.
+const DIRECTION = language.isRightToLeft ? "rtl" : "ltr";
 
 export const PLACEHOLDERS = {
-  loading: "Loading the quoted message…",
-  hidden: "You do not have access to the quoted message.",
-  gone: "This message was deleted, or is no longer stored.",
-  failed: "The quoted message cannot be loaded.",
+  loading: t("Loading the quoted message…"),
+  hidden: t("You do not have access to the quoted message."),
+  gone: t("This message was deleted, or is no longer stored."),
+  failed: t("The quoted message cannot be loaded."),
 };
 
 /** @param {keyof PLACEHOLDERS} state */
-export const placeholder = (state) => element("div", { className: `linked absent ${state}`, dir: "ltr" }, PLACEHOLDERS[state]);
+export const placeholder = (state) => element("div", { className: `linked absent ${state}`, dir: DIRECTION }, PLACEHOLDERS[state]);
 
 /** @param {string} id */
 const isConversation = (id) => id.includes("+") || chat.rooms.get(id)?.isGroup;
@@ -33,7 +36,7 @@ const isConversation = (id) => id.includes("+") || chat.rooms.get(id)?.isGroup;
 const isPrivate = (id) => isConversation(id) || chat.rooms.get(id)?.isLocked;
 
 /** @param {string} id */
-const placeOf = (id) => (isConversation(id) ? "a conversation" : `#${labelOf(id)}`);
+const placeOf = (id) => (isConversation(id) ? t("in a conversation") : t("in {{room}}", { room: `#${labelOf(id)}` }));
 
 /** @param {number} at */
 const timeOf = (at) => (dayOf(at) === dayOf(Date.now()) ? clockTime(at) : shortTime(at));
@@ -42,10 +45,10 @@ const timeOf = (at) => (dayOf(at) === dayOf(Date.now()) ? clockTime(at) : shortT
 function sourceOf({ id, seq, sender, at = 0, edited_ms: editedAt, written_ms: writtenAt }, isThread) {
   const face = element("i", { className: "face" });
   face.dataset.sender = sender;
-  const facts = [markOf(sender), `in ${placeOf(id)}`, timeOf(writtenAt ?? at), editedAt && "edited"].filter(Boolean).join(" · ");
+  const facts = [markOf(sender), placeOf(id), timeOf(writtenAt ?? at), editedAt && t("edited")].filter(Boolean).join(" · ");
   const href = hashOf(id, seq) + (isThread ? "/thread" : "");
-  const lock = isPrivate(id) ? element("span", { className: "lock", role: "img", title: "Private: only people with access see this message" }, icon("lock")) : "";
-  return element("a", { className: "source", href, title: "Go to this message" }, face, element("b", {}, nameOf(sender)), " ", lock, element("small", {}, facts));
+  const lock = isPrivate(id) ? element("span", { className: "lock", role: "img", title: t("Private: only people with access see this message") }, icon("lock")) : "";
+  return element("a", { className: "source", href, title: t("Go to this message") }, face, element("b", {}, nameOf(sender)), " ", lock, element("small", {}, facts));
 }
 
 /** A bare link at the end of a line gives way to the card. Another link stays in its sentence, and the card follows the text. @param {HTMLAnchorElement} anchor @param {HTMLElement} card @param {HTMLElement} body @param {string} id */
@@ -57,7 +60,7 @@ function insert(anchor, card, body, id) {
     anchor.replaceWith(card);
     return;
   }
-  if (!isLabelled) anchor.textContent = `a message in ${placeOf(id)}`;
+  if (!isLabelled) anchor.textContent = isConversation(id) ? t("a message in a conversation") : t("a message in {{room}}", { room: `#${labelOf(id)}` });
   body.append(card);
 }
 
@@ -114,10 +117,10 @@ export class Cards {
     if (files && !this.#files.has(key)) this.#files.set(key, filesView(files));
     const words = files || deeper.length > 0 ? commentOf(text, files) : wordsOf(text);
     const body = element("div", { className: "words", dir: "auto", hidden: words === "" });
-    showWords(body, words, chat.session?.name, TEXT_MAX);
+    showMessage(body, text, words, chat.session?.name, TEXT_MAX);
     if (words.length > TEXT_MAX) body.append("…");
     const inner = deeper.length > 0 ? this.#cardOf(deeper, link) : "";
-    return element("div", { className: "linked", dir: "ltr", role: "blockquote", aria: { label: `Quotation of ${nameOf(linked.sender)}` } }, sourceOf(linked, Boolean(link?.isThread)), inner, body, this.#files.get(key) ?? "");
+    return element("div", { className: "linked", dir: DIRECTION, role: "blockquote", aria: { label: t("Quotation of {{name}}", { name: nameOf(linked.sender) }) } }, sourceOf(linked, Boolean(link?.isThread)), inner, body, this.#files.get(key) ?? "");
   }
 
   /** Call it for each frame: photos arrive later. @param {HTMLElement} body */

@@ -2,9 +2,10 @@
 
 import { warn } from "../shell/notice.js";
 import { ask, chat } from "../model/state.js";
+import { t } from "../text/language.js";
 
 /** @param {Promise<unknown>} request @returns {Promise<boolean | undefined>} whether it has worked. If not, the user is told. */
-export const tried = (request) => request.then(() => true, ({ reason }) => void warn(`That did not work: ${reason}.`));
+export const tried = (request) => request.then(() => true, ({ reason }) => void warn(t("That did not work: {{reason}}.", { reason })));
 
 /** @param {string} room @param {number} index @param {boolean} remove */
 export const pin = (room, index, remove) => tried(ask("PIN", { index, remove }, room));

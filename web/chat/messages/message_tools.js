@@ -3,6 +3,7 @@
 
 import { say, warn } from "../shell/notice.js";
 import { toned } from "../text/emoji.js";
+import { t, tc } from "../text/language.js";
 import { withoutMentionMarks } from "../text/text.js";
 import { wordsOf } from "./commands.js";
 import { confirmed, menuButtons, openMenu } from "../widgets/dialog.js";
@@ -18,14 +19,14 @@ const IN_BAR = ["react", "reply", "save"];
 async function copyText(text) {
   try {
     await navigator.clipboard.writeText(text);
-    say("The text is copied.");
+    say(t("The text is copied."));
   } catch {
-    warn("The browser does not let the page copy. Select the text yourself.");
+    warn(t("The browser does not let the page copy. Select the text yourself."));
   }
 }
 
 export class Tools {
-  node = element("div", { className: "tools", role: "group", aria: { label: "Actions" } });
+  node = element("div", { className: "tools", role: "group", aria: { label: t("Actions") } });
   /** @type {import("./message_view.js").MessageView | undefined} */
   #view;
   #buttons;
@@ -38,10 +39,10 @@ export class Tools {
     this.hooks = hooks;
     // The keyboard has the picker, and reaches the other buttons sooner without these.
     this.#quick = quick().slice(0, 3).map((emoji) =>
-      element("button", { type: "button", className: "quick", tabIndex: -1, value: emoji, aria: { label: `React with ${emoji}` }, onclick: () => hooks.react(this.#view.message, emoji) }));
+      element("button", { type: "button", className: "quick", tabIndex: -1, value: emoji, aria: { label: t("React with {{emoji}}", { emoji }) }, onclick: () => hooks.react(this.#view.message, emoji) }));
     this.#buttons = Object.fromEntries(IN_BAR.map((name) => [name, button(name)]));
     this.#others = button("others", () => this.#openMenu(this.#others, this.#items(this.#view).filter(([name]) => !IN_BAR.includes(name))));
-    Object.assign(this.#others, { title: "More", ariaLabel: "More" });
+    Object.assign(this.#others, { title: t("More"), ariaLabel: t("More") });
   }
 
   /** Whether the user is working with the bar, so that it must stay where it is. */
@@ -81,22 +82,22 @@ export class Tools {
     if (!message.seq || message.text === null) return [];
     const offered = hooks.offers(message);
     return [
-      offered.react && ["react", "Add a reaction", () => hooks.pick(message, anchor)],
-      offered.reply && ["reply", "Reply in a thread", () => hooks.reply(message)],
-      offered.edit && ["edit", "Edit", () => hooks.edit(message)],
-      offered.react && hooks.quote && ["quote", "Quote", () => hooks.quote(message)],
-      offered.copy && ["forward", "Forward", async () => (await import("./forward.js")).forward(room.id, message)],
+      offered.react && ["react", t("Add a reaction"), () => hooks.pick(message, anchor)],
+      offered.reply && ["reply", t("Reply in a thread"), () => hooks.reply(message)],
+      offered.edit && ["edit", t("Edit"), () => hooks.edit(message)],
+      offered.react && hooks.quote && ["quote", tc("verb", "Quote"), () => hooks.quote(message)],
+      offered.copy && ["forward", t("Forward"), async () => (await import("./forward.js")).forward(room.id, message)],
       ...hooks.marks(message),
-      ["text", "Copy text", () => copyText(withoutMentionMarks(wordsOf(message.text)))],
-      offered.copy && ["copy", "Copy link", async () => (await hooks.copy(message)) && say("The link is copied.")],
-      offered.delete && ["delete", "Delete", async () => (await confirmed("Delete this message for everybody?", "Delete")) && hooks.remove(message)],
+      ["text", t("Copy text"), () => copyText(withoutMentionMarks(wordsOf(message.text)))],
+      offered.copy && ["copy", t("Copy link"), async () => (await hooks.copy(message)) && say(t("The link is copied."))],
+      offered.delete && ["delete", t("Delete"), async () => (await confirmed(t("Delete this message for everybody?"), t("Delete"))) && hooks.remove(message)],
     ].filter(Boolean);
   }
 
   #openMenu(anchor, items, ...above) {
     const buttons = menuButtons(...items.map(([name, text, use]) => [name, [signOf(name), text], use]));
     anchor.classList.add("picking");
-    const menu = openMenu("Actions", anchor, ...above, element("div", { className: "message-actions" }, ...buttons));
+    const menu = openMenu(t("Actions"), anchor, ...above, element("div", { className: "message-actions" }, ...buttons));
     menu.onclose = () => anchor.classList.remove("picking");
   }
 }

@@ -2,6 +2,7 @@
 
 import { callIn, callView, isRecent } from "./calls.js";
 import { cardOf, home } from "../model/home.js";
+import { formatNames, formatNumber, t, tc, tn } from "../text/language.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
 import { actionOf, commentOf, hasTag, isBareForward, namesOf, wordsOf } from "./commands.js";
@@ -13,8 +14,8 @@ import { withoutStyles } from "../text/irc_styles.js";
 import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
-import { knowledgeFor, markWords, showWords } from "./words.js";
-import { counted, isolated } from "../text/text.js";
+import { knowledgeFor, markWords, showMessage } from "./words.js";
+import { isolated } from "../text/text.js";
 import { clockTime, fullTime } from "../text/times.js";
 
 // The rest of a longer text is shown on demand.
@@ -27,10 +28,7 @@ const REPLIERS_MAX = 3;
 export const labelsOf = (at) => ({ title: fullTime(at), textContent: clockTime(at), dateTime: new Date(at).toISOString() });
 
 /** @param {string[]} names @param {number} most */
-function listed(names, most) {
-  const shown = names.slice(0, most).map((name) => isolated(nameOf(name))).join(", ");
-  return names.length > most ? `${shown} and ${names.length - most} more` : shown;
-}
+const listed = (names, most) => formatNames(names.map((name, at) => (at < most ? isolated(nameOf(name)) : name)), most);
 
 /** Whether the text only stands for the `files`. Slack's API writes "file" for each one without a title. */
 function lacksComment({ sender, text }, files) {
@@ -114,7 +112,7 @@ export class MessageView {
     body.classList.toggle("action", text !== null && actionOf(text) !== undefined);
     if (text === null) {
       body.classList.remove("large");
-      body.replaceChildren("This message was deleted.");
+      body.replaceChildren(t("This message was deleted."));
       return;
     }
     const call = !this.#cards.quotation && callIn(text);
@@ -126,14 +124,14 @@ export class MessageView {
     const [controls, hadFocus] = [room.detailsOf(message.seq)?.controls, body.querySelector(".controls :focus")];
     this.#controls = controls && (this.#controls ?? new Controls({ room: room.id, index: message.seq, me: room.me }));
     if (controls) this.#controls.show(body, words, controls, this.#length);
-    else showWords(body, words, room.me, this.#length);
+    else showMessage(body, text, words, room.me, this.#length);
     if (hadFocus && !body.contains(document.activeElement)) node.focus({ preventScroll: true });
     markWords(body, this.#found);
     const isWhole = withoutStyles(words).length <= this.#length;
     if (room.listing && isWhole) node.classList.toggle("mention", !message.isMine && !room.isConversation && body.querySelector(".at.me") !== null);
     this.#cards.addTo(body);
     if (isWhole) return;
-    const more = element("button", { className: "more", type: "button" }, "Show all of it");
+    const more = element("button", { className: "more", type: "button" }, t("Show all of it"));
     more.onclick = () => {
       this.#length = Infinity;
       this.#fill();
@@ -144,6 +142,7 @@ export class MessageView {
   #showFoot(state, details, unread) {
     const { node, message } = this;
     if (message.isMine) node.dataset.state = state;
+    if (state === "sending") this.body.dataset.waiting = t("(waiting)");
     const isThere = message.text !== null;
     const files = isThere && details.files;
     if (files) this.files ??= filesView(files);
@@ -152,12 +151,12 @@ export class MessageView {
     const parts = [
       files && this.files,
       message.files && this.#uploads(state),
-      isThere && details.edited_ms && element("small", { className: "edited", title: fullTime(details.edited_ms) }, "(edited)"),
-      isThere && message.at - details.written_ms > LATE_MS && element("small", { className: "edited" }, `(written ${fullTime(details.written_ms)})`),
+      isThere && details.edited_ms && element("small", { className: "edited", title: fullTime(details.edited_ms) }, t("(edited)")),
+      isThere && message.at - details.written_ms > LATE_MS && element("small", { className: "edited" }, t("(written {{time}})", { time: fullTime(details.written_ms) })),
       state === "failed" && this.#state(state),
       this.#foot(isThere, details, unread),
     ];
-    const label = isBareForward(message.text) && element("p", { className: "forwarded" }, signOf("forward"), "Forwarded");
+    const label = isBareForward(message.text) && element("p", { className: "forwarded" }, signOf("forward"), t("Forwarded"));
     place(node, [this.head, ...[state === "sending" && this.#state(state), label, this.body, ...parts].filter(Boolean), ...node.querySelectorAll(".tools")]);
   }
 
@@ -176,12 +175,12 @@ export class MessageView {
 
   #notes({ pinned, in_room: isInRoom, thread }) {
     const note = (sign, text) => element("span", {}, icon(sign), text);
-    const toThread = () => element("button", { type: "button", onclick: () => this.hooks.reply(this.message) }, icon("reply"), "Replied in a thread");
+    const toThread = () => element("button", { type: "button", onclick: () => this.hooks.reply(this.message) }, icon("reply"), t("Replied in a thread"));
     const notes = [
-      isInRoom && thread && (this.room.isThread ? note("reply", "Also sent to the room") : toThread()),
-      this.room.isNotes && hasTag(this.message.text, "reminder") && note("later", "Reminder"),
-      pinned && note("pin", "Pinned"),
-      home.saved.has(this.message.seq) && note("save", "Saved"),
+      isInRoom && thread && (this.room.isThread ? note("reply", t("Also sent to the room")) : toThread()),
+      this.room.isNotes && hasTag(this.message.text, "reminder") && note("later", t("Reminder")),
+      pinned && note("pin", tc("message", "Pinned")),
+      home.saved.has(this.message.seq) && note("save", tc("message", "Saved")),
     ].filter(Boolean);
     return notes.length > 0 && element("p", { className: "notes" }, ...notes);
   }
@@ -189,17 +188,17 @@ export class MessageView {
   #uploads(state) {
     const { hooks, message } = this;
     const lines = message.files.map((note) => hooks.uploadOf(note).node);
-    const cancel = element("button", { type: "button", onclick: () => hooks.drop(message.id) }, "Cancel");
+    const cancel = element("button", { type: "button", onclick: () => hooks.drop(message.id) }, t("Cancel"));
     return element("ul", { className: "uploads" }, ...lines, state === "failed" ? "" : element("li", { className: "cancel" }, cancel));
   }
 
   #state(state) {
     const { hooks } = this;
-    if (state === "sending") return element("span", { className: "state", title: "Sending", role: "img", aria: { label: "Sending" } });
+    if (state === "sending") return element("span", { className: "state", title: t("Sending"), role: "img", aria: { label: t("Sending") } });
     const { id, failure } = this.message;
-    const retry = element("button", { type: "button", onclick: () => hooks.retry(id) }, "Try again");
-    const drop = element("button", { type: "button", onclick: () => hooks.drop(id) }, "Discard");
-    return element("p", { className: "state" }, `Not sent: ${failure}. `, retry, " ", drop);
+    const retry = element("button", { type: "button", onclick: () => hooks.retry(id) }, t("Try again"));
+    const drop = element("button", { type: "button", onclick: () => hooks.drop(id) }, t("Discard"));
+    return element("p", { className: "state" }, t("Not sent: {{reason}}.", { reason: failure }), " ", retry, " ", drop);
   }
 
   // The buttons stay the same elements, so that they keep the focus.
@@ -209,7 +208,7 @@ export class MessageView {
       const chip = this.#chips.get(emoji) ?? element("button", { type: "button" });
       const isMine = by.includes(this.room.me);
       const says = `${emoji}: ${listed(by, REACTORS_MAX)}`;
-      Object.assign(chip, { title: says, ariaLabel: says, ariaPressed: String(isMine) }).replaceChildren(pictureOf(emoji), ` ${by.length}`);
+      Object.assign(chip, { title: says, ariaLabel: says, ariaPressed: String(isMine) }).replaceChildren(pictureOf(emoji), ` ${formatNumber(by.length)}`);
       chip.onclick = () => this.hooks.react(this.message, emoji);
       return [emoji, chip];
     });
@@ -220,8 +219,8 @@ export class MessageView {
 
   #replies({ replies, repliers = [] }, unread) {
     this.link ??= element("button", { type: "button", className: "replies", onclick: () => this.hooks.reply(this.message) });
-    const news = unread ? [element("span", { className: "badge" }, `${unread} new`), " "] : [];
-    const count = counted(replies, "reply").replace("replys", "replies");
+    const news = unread ? [element("span", { className: "badge" }, tn("{{count}} new", "{{count}} new", { count: unread })), " "] : [];
+    const count = tn("{{count}} reply", "{{count}} replies", { count: replies });
     this.link.replaceChildren(element("span", {}, count), " ", ...news, element("small", {}, listed(repliers, REPLIERS_MAX)));
     return this.link;
   }

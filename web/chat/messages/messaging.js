@@ -13,6 +13,7 @@ import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
 import { people } from "../model/people.js";
 import { act, ask, changeUnsent, changed, chat, isModerator } from "../model/state.js";
+import { t } from "../text/language.js";
 
 /** @typedef {import("./composer.js").Composer} Composer @typedef {import("../model/rooms.js").Room} Room */
 
@@ -25,7 +26,7 @@ import { act, ask, changeUnsent, changed, chat, isModerator } from "../model/sta
 export function send(room, text, { root, isInRoom, uploads = [], reference } = {}) {
   const { session } = chat;
   if (session.unsent.isFull) {
-    warn("Too many messages wait for a server. Wait a moment.");
+    warn(t("Too many messages wait for a server. Wait a moment."));
     return false;
   }
   expectReply();
@@ -64,7 +65,8 @@ function edit(composer, room, message, text = commentOf(message.text)) {
       // The new text must not be lost.
       const isFree = chat.present.id === room && composer.isIdle;
       if (isFree) edit(composer, room, message, typed);
-      warn(`The message was not changed: ${reason}.${isFree ? "" : ` You wrote: ${typed}`}`);
+      const sentence = t("The message was not changed: {{reason}}.", { reason });
+      warn(isFree ? sentence : `${sentence} ${t("You wrote: {{text}}", { text: typed })}`);
     }
   }, () => removeMessage(room, message));
 }
@@ -79,7 +81,7 @@ export function editLast(composer, room) {
 function react(room, { seq }, emoji, remove = false) {
   // The inbox also has messages of rooms that the page has not joined.
   if (chat.rooms.has(room) && !chat.session.isIn(room)) chat.reading.listen(chat.rooms.get(room));
-  ask("REACT", { index: seq, emoji, remove }, room).catch(({ reason }) => warn(`The reaction was not changed: ${reason}.`));
+  ask("REACT", { index: seq, emoji, remove }, room).catch(({ reason }) => warn(t("The reaction was not changed: {{reason}}.", { reason })));
 }
 
 /** @param {string} id of a room @param {{seq: number}} message @param {string} emoji */
@@ -104,10 +106,10 @@ function marksOf({ sender, seq, text }) {
   const room = chat.present;
   const [isPinned, isSaved] = [room.detailsOf(seq)?.pinned === true, home.saved.has(seq)];
   return [
-    isWritable() && ["pin", isPinned ? "Unpin" : "Pin for everybody", () => pin(room.id, seq, isPinned)],
-    ["save", isSaved ? "Remove from saved" : "Save for later", () => mark(room.id, "saved", seq, isSaved)],
-    ["later", "Remind me of this", () => remindOf(room.id, { sender, seq, text })],
-    room.shows({ seq }) && ["unread", "Mark as unread", () => markUnread(room, seq)],
+    isWritable() && ["pin", isPinned ? t("Unpin") : t("Pin for everybody"), () => pin(room.id, seq, isPinned)],
+    ["save", isSaved ? t("Remove from saved") : t("Save for later"), () => mark(room.id, "saved", seq, isSaved)],
+    ["later", t("Remind me of this"), () => remindOf(room.id, { sender, seq, text })],
+    room.shows({ seq }) && ["unread", t("Mark as unread"), () => markUnread(room, seq)],
   ].filter((item) => item && home.isKept);
 }
 

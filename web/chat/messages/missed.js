@@ -3,6 +3,7 @@
 import { nameOf, people } from "../model/people.js";
 import { ask, chat, isModerator } from "../model/state.js";
 import { say, warn } from "../shell/notice.js";
+import { formatList, formatNames, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { element } from "../widgets/dom.js";
 
@@ -12,28 +13,28 @@ const SENTENCES_MAX = 3;
 const NAMES_MAX = 5;
 
 /** @param {string[]} names */
-function listOf(names) {
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
-  return names.slice(0, NAMES_MAX).map((name) => isolated(nameOf(name))).join(", ") + more;
-}
+const listOf = (names) => formatNames(names.map((name, at) => (at < NAMES_MAX ? isolated(nameOf(name)) : name)), NAMES_MAX);
 
 /** @param {Missed} missed @returns {string} */
-function sentenceOf({ mention, why, users = [] }) {
-  const nobody = `${isolated(`@${mention}`)} notifies nobody`;
-  if (why === "ambiguous") return `${nobody}: choose @${users.join(" or @")}. `;
-  if (why === "no_other_member") return `${nobody}: you are its only member. `;
-  if (why === "disabled") return `The account of ${listOf(users)} is disabled. `;
-  if (why === "too_many") return `The message has too many mentions, so ${users.length > 0 ? `${listOf(users)} will` : "some may"} not be notified. `;
-  return `${nobody}: ${/^(all|every(one|body))$/i.test(mention) ? "@channel notifies all members" : "nobody has this name"}. `;
+function sentenceOf({ mention: word, why, users = [] }) {
+  const [mention, names, count] = [isolated(`@${word}`), listOf(users), users.length];
+  if (why === "ambiguous") return t("{{mention}} notifies nobody: choose {{names}}.", { mention, names: formatList(users.map((user) => `@${user}`), "disjunction") });
+  if (why === "no_other_member") return t("{{mention}} notifies nobody: you are its only member.", { mention });
+  if (why === "disabled") return tn("The account of {{names}} is disabled.", "The accounts of {{names}} are disabled.", { names, count });
+  if (why === "too_many" && count === 0) return t("The message has too many mentions, so some may not be notified.");
+  if (why === "too_many") return tn("The message has too many mentions, so {{names}} will not be notified.", "The message has too many mentions, so {{names}} will not be notified.", { names, count });
+  if (/^(all|every(one|body))$/i.test(word)) return t("{{mention}} notifies nobody: {{channelMention}} notifies all members.", { mention, channelMention: "@channel" });
+  return t("{{mention}} notifies nobody: nobody has this name.", { mention });
 }
 
 /** @param {Room} room @param {string[]} outsiders @returns {(string | Node)[]} */
 function aboutOutsiders(room, outsiders) {
   if (outsiders.length === 0) return [];
-  const sentence = `${listOf(outsiders)} ${outsiders.length === 1 ? "is" : "are"} not in ${room.isConversation ? "this conversation" : room.title}, and will not be notified. `;
-  if (room.isConversation) return [sentence];
-  const onclick = () => invite(room, outsiders).catch(({ reason }) => warn(`Not invited: ${reason}.`));
-  return [sentence, isModerator(room) ? element("button", { type: "button", onclick }, "Invite") : "Its moderators can invite people."];
+  const values = { names: listOf(outsiders), count: outsiders.length, room: room.title };
+  if (room.isConversation) return [tn("{{names}} is not in this conversation, and will not be notified.", "{{names}} are not in this conversation, and will not be notified.", values), " "];
+  const sentence = tn("{{names}} is not in {{room}}, and will not be notified.", "{{names}} are not in {{room}}, and will not be notified.", values);
+  const onclick = () => invite(room, outsiders).catch(({ reason }) => warn(t("Not invited: {{reason}}.", { reason })));
+  return [sentence, " ", isModerator(room) ? element("button", { type: "button", onclick }, t("Invite")) : t("Its moderators can invite people.")];
 }
 
 /** @param {string} id of the room @param {string} text @param {string[]} before what the warning says first */
@@ -45,13 +46,14 @@ export async function warnOfMissed(id, text, ...before) {
   await people.learn(missed.flatMap(({ users = [] }) => users));
   const outsiders = new Set(missed.flatMap(({ why, users = [] }) => (why === "not_in_room" ? users : [])));
   const sentences = [...new Set(missed.filter(({ why }) => why !== "not_in_room").map(sentenceOf))];
-  const more = sentences.length > SENTENCES_MAX ? [`The same goes for ${sentences.length - SENTENCES_MAX} more. `] : [];
-  if (missed.length > 0) warn(...before, ...sentences.slice(0, SENTENCES_MAX), ...more, ...aboutOutsiders(room, [...outsiders]));
+  const count = sentences.length - SENTENCES_MAX;
+  if (count > 0) sentences.splice(SENTENCES_MAX, count, tn("The same goes for {{count}} more.", "The same goes for {{count}} more.", { count }));
+  if (missed.length > 0) warn(...before, ...sentences.map((sentence) => `${sentence} `), ...aboutOutsiders(room, [...outsiders]));
 }
 
 /** @param {Room} room @param {string[]} names */
 export async function invite(room, names) {
   await Promise.all(names.map((user) => ask("INVITE", { user }, room.id)));
-  say(`You invited ${listOf(names)} to ${room.title}.`);
+  say(t("You invited {{names}} to {{room}}.", { names: listOf(names), room: room.title }));
   chat.roster?.refresher.soon();
 }

@@ -1,5 +1,6 @@
 // A message outside its room: in a list, among the results of a search, or as a preview. It looks as in the timeline, without what needs the room.
 
+import { t, tParts } from "../text/language.js";
 import { element } from "../widgets/dom.js";
 import { MessageView } from "./message_view.js";
 import { nameOf } from "../model/people.js";
@@ -85,12 +86,12 @@ export function questionOf(id, seq) {
     const state = root?.state === "shown" ? [root, nameOf(root.sender), ...knowledgeFor(root.text)] : [root];
     if (state.every((value, at) => value === drawn[at])) return;
     drawn = state;
-    if (root?.state === "shown") line.replaceChildren("In reply to ", element("bdi", {}, nameOf(root.sender)), ": ", element("bdi", {}, lineOf(root.text)));
-    else line.replaceChildren(root?.state === "gone" ? "In reply to a deleted message" : "In reply to an earlier message");
+    if (root?.state === "shown") line.replaceChildren(...tParts("In reply to {{name}}: {{text}}", { name: element("bdi", {}, nameOf(root.sender)), text: element("bdi", {}, lineOf(root.text)) }));
+    else line.replaceChildren(root?.state === "gone" ? t("In reply to a deleted message") : t("In reply to an earlier message"));
   });
 }
 
-export const OUTSIDERS = "Some recipients do not have access to this message. They will only see that you have quoted something.";
+export const OUTSIDERS = t("Some recipients do not have access to this message. They will only see that you have quoted something.");
 
 /** The card of a quotation that is not sent yet. @param {string} reference @param {string} [id] of a room: it warns if some readers there cannot see the card */
 export function previewOf(reference, id) {

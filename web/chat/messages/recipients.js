@@ -4,6 +4,7 @@ import { askDirectory, labelOf } from "../model/directory.js";
 import { nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { conversation } from "../session/session_state.js";
+import { t } from "../text/language.js";
 import { folded } from "../text/text.js";
 import { element, isComposing, place } from "../widgets/dom.js";
 
@@ -23,8 +24,8 @@ function matching(typed, directory) {
 
 /** @param {() => void} onChoice is called when the value of the list has changed */
 export function recipientFields(onChoice) {
-  const query = element("input", { type: "search", name: "query", placeholder: "Find a room or a person", autocomplete: "off", autofocus: true });
-  const list = element("select", { name: "room", size: 4, required: true, onchange: onChoice, aria: { label: "Rooms and people" } });
+  const query = element("input", { type: "search", dir: "auto", name: "query", placeholder: t("Find a room or a person"), autocomplete: "off", autofocus: true });
+  const list = element("select", { name: "room", size: 4, required: true, onchange: onChoice, aria: { label: t("Rooms and people") } });
   const typed = () => query.value.trim().replace(/^[#@]/, "");
   /** @type {import("../model/directory.js").Entry[]} */
   let directory = [];

@@ -5,6 +5,7 @@ import { home } from "../model/home.js";
 import { hashOf } from "./jump.js";
 import { parse } from "./commands.js";
 import { Composer } from "./composer.js";
+import { t } from "../text/language.js";
 import { $, NARROW, hasAttention, write } from "../widgets/dom.js";
 import { closeLayer, focusOn, isCovered, openLayer } from "../widgets/layers.js";
 import { editLast, messageHooks, send } from "./messaging.js";
@@ -101,7 +102,7 @@ export class ThreadPanel {
     $("also").checked = false;
     $("thread").hidden = false;
     $("chat").classList.add("threaded");
-    this.composer.open({ id: `${room.id}/${root}`, me: room.me }, "Reply…", "Reply in the thread");
+    this.composer.open({ id: `${room.id}/${root}`, me: room.me }, t("Reply…"), t("Reply in the thread"));
     this.timeline.show(thread);
     focusOn($("thread"));
     changed();
@@ -109,7 +110,7 @@ export class ThreadPanel {
     if (thread !== this.thread) return;
     if (error) {
       this.close();
-      warn(`The thread cannot be shown: ${error.reason}.`);
+      warn(t("The thread cannot be shown: {{reason}}.", { reason: error.reason }));
     } else this.timeline.show(thread, target);
     changed();
   }
@@ -138,7 +139,7 @@ export class ThreadPanel {
     $("thread-title").ariaLevel = this.covers ? "1" : null;
     $("also-part").hidden = !home.isKept;
     $("thread-follow").hidden = thread.follows === undefined;
-    write("thread-follow", thread.follows ? "Unfollow" : "Follow");
+    write("thread-follow", thread.follows ? t("Unfollow") : t("Follow"));
     if (home.isKept && thread.isOpened) this.#askFollows(thread);
     if (this.#isReading) this.#markShown(thread);
   }
@@ -170,7 +171,7 @@ export class ThreadPanel {
   #say(line, parts) {
     const { text, to, wrong } = parse(line);
     if (to || text === undefined) {
-      warn(wrong ?? "A thread takes text and /me. Use this command in the room.");
+      warn(wrong ?? t("A thread takes text and {{meCommand}}. Use this command in the room.", { meCommand: "/me" }));
       return false;
     }
     this.timeline.toOwnMessage();

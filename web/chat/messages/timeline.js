@@ -3,6 +3,7 @@
 // Only a window of the messages is drawn, which moves while the user scrolls. So a room with 10,000 messages is as fast
 // as one with 10. The scroller is a reversed column with one child, so that it stays at the newest message by itself.
 
+import { t, tc } from "../text/language.js";
 import { element, place } from "../widgets/dom.js";
 import { isBareForward } from "./commands.js";
 import { Tools } from "./message_tools.js";
@@ -291,9 +292,9 @@ export class Timeline {
       const isNewDay = !previous || dayOf(message.at) !== dayOf(previous.at);
       const isNew = message === room.newFrom;
       const isFirstReply = room.isThread === true && previous?.seq === room.root;
-      if (isFirstReply) line("replies", "day", "Replies");
+      if (isFirstReply) line("replies", "day", t("Replies"));
       if (isNewDay) line(`day ${message.key}`, "day", dayName(message.at));
-      if (isNew) line("new", "new", "New");
+      if (isNew) line("new", "new", tc("messages", "New"));
       const isTarget = this.#isTarget(message);
       const isFirst =
         isNewDay || isNew || isTarget || isFirstReply || isBareForward(message.text) || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
@@ -308,7 +309,7 @@ export class Timeline {
       if (isTarget) node.querySelector("time").dataset.day = dayName(message.at);
       this.#views.get(node).update(message, room);
     };
-    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", `This is where ${room.title} begins.`);
+    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", t("This is where {{room}} begins.", { room: room.title }));
     for (let at = this.#from; at < this.#to; at += 1) add(room.messages[at], room.messages[at - 1]);
     let previous = room.messages.at(-1);
     for (const chat of this.#follows ? this.hooks.unsent(room) : []) {

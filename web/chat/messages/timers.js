@@ -7,13 +7,15 @@ import { randomHex } from "../session/session_state.js";
 import { say } from "../shell/notice.js";
 import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
+import { t, tc } from "../text/language.js";
 import { MORNING_HOUR } from "../text/reminders.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { AUTHOR, FORWARDED, asTyped, textOnly } from "./commands.js";
+import { AUTHOR, FORWARDED, asReminder, asTyped, textOnly } from "./commands.js";
 import { linkTo } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
+import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 
@@ -39,6 +41,15 @@ const USUAL = {
   "Tomorrow morning": () => morningIn(1),
   "Monday morning": () => morningIn((8 - new Date(chatNow()).getDay()) % 7 || 7),
 };
+/** The label of each key of USUAL, and of a time that the user enters. */
+const TIME_LABELS = {
+  "In 20 minutes": t("In 20 minutes"),
+  "In an hour": t("In an hour"),
+  "In 3 hours": t("In 3 hours"),
+  "Tomorrow morning": t("Tomorrow morning"),
+  "Monday morning": t("Monday morning"),
+  "": t("At this time"),
+};
 
 /** @param {number} ms @returns {string} the value of a field for the local date and time */
 const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
@@ -47,7 +58,7 @@ const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * MINUT
 function timeFields(at, usual) {
   // The number is kept, because one local hour of the year occurs twice.
   let ms = at ?? USUAL[usual]();
-  const when = choice("when", { ...Object.fromEntries(Object.keys(USUAL).map((text) => [text, text])), "": "At this time" }, at ? "" : usual);
+  const when = choice("when", TIME_LABELS, at ? "" : usual);
   const time = element("input", { name: "at", type: "datetime-local", step: "any", required: true, value: localTime(ms) });
   when.oninput = () => {
     ms = USUAL[when.value]?.() ?? ms;
@@ -57,33 +68,37 @@ function timeFields(at, usual) {
     ms = new Date(time.value).getTime() || ms;
     when.value = "";
   };
-  return { fields: [labelled("When", when), labelled("Date and time", time)], chosen: () => ms };
+  return { fields: [labelled(t("When"), when), labelled(t("Date and time"), time)], chosen: () => ms };
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
 export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
-  const title = room ? "Send later" : "Remind me";
+  // A notice is shown translated, and is stored in English unless the user changes it.
+  const shown = noticeOf(asReminder(text)) && !room && !isTyped ? translatedWordsOf(asReminder(text)).replace(/[\u2068\u2069]/g, "") : text;
+  const title = room ? t("Send later") : t("Remind me");
   const sheet = new Sheet(title);
-  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value: id && room ? asTyped(text) : text, autofocus: text === "" });
+  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value: id && room ? asTyped(text) : shown, autofocus: text === "" });
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
-    if (isOutdated?.()) throw new Error("Another tab has changed or sent this draft. Close this dialog to see what is left.");
-    if (chosen() < chatNow() - MINUTE_MS) throw new Error("This time has passed.");
-    const line = withoutEmptyItem(words.value).trimEnd() || (quote ? FORWARDED : "");
-    if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), "sent later");
-    const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, "sent later") : line) };
+    if (isOutdated?.()) throw new Error(t("Another tab has changed or sent this draft. Close this dialog to see what is left."));
+    if (chosen() < chatNow() - MINUTE_MS) throw new Error(t("This time has passed."));
+    const line = withoutEmptyItem(!room && words.value === shown ? text : words.value).trimEnd() || (quote ? FORWARDED : "");
+    if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
+    const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);
     sheet.dialog.close();
     done?.();
-    const outcome = `${room ? "The message will be sent" : "You will be reminded"} on ${shortTime(wish.at)}. You can change that under “Later”.`;
+    const outcome = room
+      ? t("The message will be sent on {{time}}. You can change that under “Later”.", { time: shortTime(wish.at) })
+      : t("You will be reminded on {{time}}. You can change that under “Later”.", { time: shortTime(wish.at) });
     say(outcome);
     if (room) warnOfMissed(room, wish.text, `${outcome} `);
     return undefined;
   };
-  sheet.show(title, () => [quote ? previewOf(quote, room) : "", form({ name: "timer", verb: id ? "Save" : title, className: "primary" }, [labelled(room ? "Message" : "Of what", words), ...fields], save)]);
+  sheet.show(title, () => [quote ? previewOf(quote, room) : "", form({ name: "timer", verb: id ? t("Save") : title, className: "primary" }, [labelled(room ? tc("noun", "Message") : tc("reminder", "Of what"), words), ...fields], save)]);
 }
 
 /**

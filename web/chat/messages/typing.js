@@ -2,6 +2,7 @@
 
 import { nameOf, people } from "../model/people.js";
 import { act, changed, chat } from "../model/state.js";
+import { formatList, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 
 const TELL_MS = 3000;
@@ -38,6 +39,6 @@ export function stopsTyping(name) {
 /** @param {string} room @param {number} [root] @returns {string} a sentence, or nothing */
 export function whoTypes(room, root) {
   const names = [...typists].filter(([, at]) => at.room === room && at.root === root).map(([name]) => isolated(nameOf(name)));
-  if (names.length > NAMED_MAX) return "Several people are typing…";
-  return names.length === 0 ? "" : `${names.join(" and ")} ${names.length === 1 ? "is" : "are"} typing…`;
+  if (names.length > NAMED_MAX) return t("Several people are typing…");
+  return names.length === 0 ? "" : tn("{{names}} is typing…", "{{names}} are typing…", { names: formatList(names), count: names.length });
 }

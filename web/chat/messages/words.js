@@ -5,8 +5,10 @@ import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { commentOf, hasTag } from "./commands.js";
+import { noticeOf, translateAuthors } from "./notices.js";
 import { colour } from "../text/code_colours.js";
 import { formatted } from "../text/formatted.js";
+import { t } from "../text/language.js";
 import { GROUPS, withoutMentionMarks } from "../text/text.js";
 import { element, icon } from "../widgets/dom.js";
 import { showOwnEmoji } from "../widgets/own_emoji.js";
@@ -20,7 +22,7 @@ const LARGE_MAX = 6;
 export const knowledgeFor = (text) => [
   /:/.test(text) && home.emoji,
   home.groups,
-  /[@＠]/.test(text) && people.version + shownNames.version,
+  /[@＠]| wrote:\n|The message from /.test(text) && people.version + shownNames.version,
   /#/.test(text) && roomNames.version + Number(people.isTeam),
 ];
 
@@ -31,17 +33,17 @@ const codeOf = (words, at) => element("div", {}, ...formatted(withoutMentionMark
 function copyButton(code) {
   const made = element("button", { type: "button", className: "copy-code" });
   const show = (/** @type {string} */ sign, /** @type {string} */ title) => Object.assign(made, { title, ariaLabel: title }).replaceChildren(icon(sign));
-  made.onblur = () => show("sheets", "Copy code");
+  made.onblur = () => show("sheets", t("Copy code"));
   made.onclick = async () => {
     try {
       await navigator.clipboard.writeText(code());
-      show("tick", "Copied");
+      show("tick", t("Copied"));
     } catch {
       // Without TLS the page has no clipboard, and the user copies the selection.
       getSelection()?.selectAllChildren(made.previousSibling ?? made);
     }
   };
-  show("sheets", "Copy code");
+  show("sheets", t("Copy code"));
   return made;
 }
 
@@ -69,6 +71,7 @@ export function showWords(body, words, me, length) {
   body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => (mayAsk(rest) ? shownNames.get(rest) : undefined)));
   if (/[\u2005\u200a]/.test(words)) removeMentionMarks(body);
   body.classList.toggle("large", isOnlyEmoji(words));
+  translateAuthors(body, mayAsk);
   showOwnEmoji(body);
   for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) {
     const { name = "" } = mention.dataset;
@@ -83,14 +86,25 @@ export function showWords(body, words, me, length) {
   }
 }
 
+/**
+ * As `showWords`, for the `words` of the message `text`. A notice is translated, and its translation is not read as Markdown.
+ * @param {HTMLElement} body @param {string} text @param {string} words @param {string} me @param {number} length
+ */
+export function showMessage(body, text, words, me, length) {
+  const notice = words === "" ? undefined : noticeOf(text);
+  const target = notice ? element("bdi") : body;
+  showWords(target, notice?.words ?? words, me, length);
+  if (notice) body.replaceChildren(...notice.around(target));
+}
+
 /** A message in one line, as its readers see it: without Markdown, and with only the host of an address. @param {string} text @returns {string} */
 export function lineOf(text) {
   const body = element("div");
-  showWords(body, commentOf(text), chat.session?.name, LINE_MAX);
+  showMessage(body, text, commentOf(text), chat.session?.name, LINE_MAX);
   for (const link of body.querySelectorAll("a")) if (link.target && !link.title && link.host) link.replaceWith(link.host);
   for (const picture of body.querySelectorAll("img")) picture.replaceWith(picture.alt);
   for (const block of body.querySelectorAll("p, li, pre, blockquote, th, td")) block.replaceWith(" ", ...block.childNodes, " ");
-  return `${hasTag(text, "quote") ? "(with a quotation) " : ""}${body.textContent}`.replace(/\s+/g, " ").trim();
+  return `${hasTag(text, "quote") ? `${t("(with a quotation)")} ` : ""}${body.textContent}`.replace(/\s+/g, " ").trim();
 }
 
 /** Marks the words that a search has found. @param {Element} parent @param {string[]} found */

@@ -1,7 +1,8 @@
 // The rooms that an account may know, and the titles of those that are not on its list.
 
 import { ask, chat } from "./state.js";
-import { counted, isName } from "../text/text.js";
+import { tn } from "../text/language.js";
+import { isName } from "../text/text.js";
 
 /**
  * @typedef {object} Entry an item of DIRECTORY or ROOMS
@@ -25,7 +26,7 @@ export const labelOf = (id) => titles.get(id) ?? id;
 export const isArchived = (entry) => entry?.writers === "nobody";
 
 /** @param {Entry} entry */
-export const sizeOf = ({ members = 0 }) => counted(members, "member");
+export const sizeOf = ({ members = 0 }) => tn("{{count}} member", "{{count}} members", { count: members });
 
 /** One page. @param {string} [query] @param {string} [after] @returns {Promise<{rooms: Entry[], next?: string}>} */
 export async function askDirectory(query, after) {

@@ -4,6 +4,7 @@ import { chatNow } from "../session/chat_time.js";
 import { keepForAll, ofAll } from "./memory.js";
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
+import { t } from "../text/language.js";
 
 /**
  * @typedef {{from: number, to: number, zone: string}} Hours in minutes after midnight
@@ -98,4 +99,4 @@ export function isQuiet({ quiet_until: until = 0, quiet_hours: hours }) {
 export const cardOf = (name) => (name === chat.session?.name ? home.card : (chat.members?.cardOf(name) ?? {}));
 
 /** The status of a user, and whether the user wants quiet. @param {string} name */
-export const statusOf = (name) => [isQuiet(cardOf(name)) && "Do not disturb", cardOf(name).status].filter(Boolean).join(" · ");
+export const statusOf = (name) => [isQuiet(cardOf(name)) && t("Do not disturb"), cardOf(name).status].filter(Boolean).join(" · ");

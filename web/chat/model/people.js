@@ -3,10 +3,13 @@
 
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
+import { t } from "../text/language.js";
 import { folded, isName } from "../text/text.js";
 
 // A request names at most this many users.
 const NAMES_MAX = 200;
+/** @type {Record<string, string>} */
+const ROLES = { admin: t("admin"), moderator: t("moderator") };
 
 /** @typedef {{name: string, display_name?: string, role?: string, online?: boolean, disabled?: boolean, restricted?: boolean, bot?: boolean}} Person */
 
@@ -178,8 +181,8 @@ export const nameOf = (name) => people.nameOf(name);
 /** What somebody who writes to the user `name` should know, if anything. @param {string} name */
 export function markOf(name) {
   const { disabled, restricted, bot } = people.accounts.get(name) ?? {};
-  return disabled ? "disabled account" : restricted ? "restricted guest" : bot ? "bot" : "";
+  return disabled ? t("disabled account") : restricted ? t("restricted guest") : bot ? t("bot") : "";
 }
 
 /** @param {Person} person @returns {string} the user name, an unusual role, and presence */
-export const notesOf = ({ name, role, online }) => [`@${name}`, markOf(name) || (role !== "member" && role), online && "online"].filter(Boolean).join(" · ");
+export const notesOf = ({ name, role, online }) => [`@${name}`, markOf(name) || (role !== "member" && (ROLES[role] ?? role)), online && t("online")].filter(Boolean).join(" · ");

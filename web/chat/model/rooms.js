@@ -3,6 +3,7 @@
 import { isArchived, labelOf, titles } from "./directory.js";
 import { nameOf, people } from "./people.js";
 import { KEEPS_UNREAD, partner } from "../session/session_state.js";
+import { asSentence, formatNames, t, translationOf } from "../text/language.js";
 import { isolated, mentions } from "../text/text.js";
 
 // If a room has more messages, the oldest are dropped. Scrolling up loads them again.
@@ -109,9 +110,10 @@ export class Room {
 
   // Why the user cannot write here, as a sentence. Undefined if nothing is in the way.
   get whyNoWriting() {
-    if (this.isArchived) return "This room is archived. You can read and search it, but nobody can write here.";
-    if (this.isPrivate && people.accounts.get(this.name)?.disabled) return `The account of ${isolated(this.label)} is disabled, so nobody would read a new message.`;
-    return this.listing?.no_writing?.replace(/^./, (first) => first.toUpperCase()).replace(/[^.]$/, "$&.");
+    if (this.isArchived) return t("This room is archived. You can read and search it, but nobody can write here.");
+    if (this.isPrivate && people.accounts.get(this.name)?.disabled) return t("The account of {{name}} is disabled, so nobody would read a new message.", { name: isolated(this.label) });
+    const words = this.listing?.no_writing;
+    return words && asSentence(translationOf(words) ?? words);
   }
 
   // How many restricted guests read it.
@@ -126,8 +128,8 @@ export class Room {
 
   // The name for people.
   get label() {
-    if (this.isNotes) return "Reminders and notes";
-    if (this.isGroup) return (this.listing.invited ?? []).filter((name) => name !== this.me).map(nameOf).join(", ");
+    if (this.isNotes) return t("Reminders and notes");
+    if (this.isGroup) return formatNames((this.listing.invited ?? []).filter((name) => name !== this.me).map(nameOf));
     return this.isPrivate ? nameOf(this.name) : labelOf(this.id);
   }
 

@@ -4,6 +4,7 @@ import { inPlainWords } from "../model/state.js";
 import { hearChatTime } from "./chat_time.js";
 import { after } from "./clock.js";
 import { dial } from "./dial.js";
+import { translatedRefusal } from "./refusals.js";
 import { SILENT } from "./silence.js";
 
 const TICK_MS = 250;
@@ -129,7 +130,7 @@ export class Connection {
     } catch {
       return;
     }
-    if (message.type === "ERROR" && message.content?.reason) message.content.reason = inPlainWords(message.content);
+    if (message.type === "ERROR" && message.content?.reason) message.content = translatedRefusal({ ...message.content, reason: inPlainWords(message.content) });
     hearChatTime(message);
     // A server that sends a page away has chosen the moment.
     this.#wasOnline = this.session.isOnline && message.content?.code !== "SERVER_STOPPING";

@@ -2,6 +2,7 @@
 
 import { ofAll } from "../model/memory.js";
 import { after } from "./clock.js";
+import { t } from "../text/language.js";
 
 // Only for opening the connection: a server may delay its welcome by 5 s.
 const OPEN_MS_MAX = 5000;
@@ -104,8 +105,8 @@ export async function whyNoSocket() {
     // A request to the page's own server has no header Origin, unlike a WebSocket.
     const answer = await fetch("ws", { headers: { "X-Page-Origin": location.origin }, signal: AbortSignal.timeout(OPEN_MS_MAX) });
     const isOfServer = [403, 426].includes(answer.status) && answer.headers.get("Content-Type")?.startsWith("text/plain");
-    if (isOfServer) return `No connection to the chat. ${(await answer.text()).trim()}`;
-    if (answer.status < 500) return `No connection to the chat. A proxy answers with the status ${answer.status} in place of the server.`;
+    if (isOfServer) return `${t("No connection to the chat.")} ${(await answer.text()).trim()}`;
+    if (answer.status < 500) return t("No connection to the chat. A proxy answers with the status {{status}} in place of the server.", { status: String(answer.status) });
   } catch {
     // No answer.
   }

@@ -11,6 +11,7 @@ import { askOver } from "../model/state.js";
 import * as questions from "./questions.js";
 import { Session } from "./session.js";
 import { hex, partner, randomHex } from "./session_state.js";
+import { t } from "../text/language.js";
 
 // How often a change of the login is requested while other changes of accounts get in its way.
 const TRIES_MAX = 5;
@@ -90,7 +91,7 @@ export async function logIn(name, password, chosen, factor) {
     if (event.type === "online") {
       // The shared password of `ring` is as random as a token.
       if (session.design === "ring" || /^\s*rt-[0-9a-f]{32}\s*$/i.test(session.password)) return { token: session.password };
-      if (!token) return { reason: "the page does not use https" };
+      if (!token) return { reason: t("the page does not use https") };
       // An account of the first release may have another name now than the one that its owner types.
       act(session.put(questions.login({ kind: "own" })));
     }
@@ -107,14 +108,14 @@ export function prove(name, password, factor) {
     let onEnd;
     const ended = new Promise((resolveEnd) => { onEnd = resolveEnd; });
     const ask = (...request) => Promise.race([askOver(connection, ...request), ended.then((refusal) => Promise.reject(refusal))]);
-    const proven = { ask, isOpen: true, end: () => end({ code: "CANCELLED", reason: "the dialog was closed" }) };
+    const proven = { ask, isOpen: true, end: () => end({ code: "CANCELLED", reason: t("the dialog was closed") }) };
     const end = (refusal) => {
       proven.isOpen = false;
       connection.stop();
       onEnd(refusal);
       resolve(refusal);
     };
-    const connection = new Connection(session, ({ type, code = "STRANDED", reason = "no server can be reached", asker, content, error }) => {
+    const connection = new Connection(session, ({ type, code = "STRANDED", reason = t("no server can be reached"), asker, content, error }) => {
       if (type === "online") resolve(proven);
       else if (type === "inquiry") (error ? asker.reject : asker.resolve)(error ?? content);
       else if (["stranded", "paused", "ended"].includes(type)) end({ code, reason });

@@ -16,6 +16,7 @@ import { Requests, isSentOnce } from "./requests.js";
 import { beginResume, endResume, sharePosition } from "./resumption.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
 import { SILENT, Silence } from "./silence.js";
+import { t } from "../text/language.js";
 
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
@@ -191,7 +192,7 @@ export class Session {
 
   #request(request) {
     if (this.isOnline) this.#ask(request.message, request);
-    else if (isSentOnce(request)) this.#refuse(request, "OFFLINE", "There is no connection. Try again later.");
+    else if (isSentOnce(request)) this.#refuse(request, "OFFLINE", t("There is no connection. Try again later."));
     else this.#requests.hold(request);
     return this.#done();
   }
@@ -269,7 +270,7 @@ export class Session {
     if (isOut && this.#rooms.delete(room)) this.unsent.release(room);
     if (isOut) this.#flush();
     this.#tell("changed", { what, name, room, content, at });
-    if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
+    if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${t("{{name}} removed you.", { name })} \u2068${content.reason ?? ""}\u2069` });
   }
 
   #onDelete(message) {
@@ -316,7 +317,7 @@ export class Session {
     this.#authenticated = content?.authenticated === true;
     if (this.password && !this.#authenticated) {
       // Otherwise the user would believe that the name is protected.
-      this.#end("UNSUPPORTED", "This cluster has no accounts. Join without a password.");
+      this.#end("UNSUPPORTED", t("This cluster has no accounts. Join without a password."));
       return;
     }
     // The invitation is used up.
@@ -386,7 +387,7 @@ export class Session {
 
   #onError({ message_id: id, content }) {
     const code = String(content?.code ?? "UNKNOWN");
-    const reason = String(content?.reason ?? "the server refused without a reason");
+    const reason = String(content?.reason ?? t("the server refused without a reason"));
     const { cause, siteUrl } = causeOf(content ?? {});
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
     const request = this.#requests.take(id);
@@ -442,7 +443,7 @@ export class Session {
     this.since = undefined;
     this.#authenticated = false;
     this.#move(reason);
-    this.unsent.refuseDoubtful("nobody knows whether this was said before; look, and say it again if not");
+    this.unsent.refuseDoubtful(t("nobody knows whether this was said before; look, and say it again if not"));
     this.#tell("refused", {});
   }
 
@@ -509,7 +510,7 @@ export class Session {
     this.#step.send = [];
     this.#silence = null;
     this.#resume = null;
-    for (const request of this.#requests.lost()) this.#refuse(request, "OFFLINE", "The connection was lost. The change may have been made.");
+    for (const request of this.#requests.lost()) this.#refuse(request, "OFFLINE", t("The connection was lost. The change may have been made."));
     this.unsent.lost();
     for (const view of this.#rooms.values()) view.lost();
   }

@@ -2,7 +2,9 @@
 
 import { ofAll } from "../model/memory.js";
 import { HOME, dial } from "./dial.js";
+import { translatedRefusal } from "./refusals.js";
 import { Servers } from "./session_state.js";
+import { t } from "../text/language.js";
 
 /** @typedef {{type: string, content: any}} Answer */
 
@@ -28,6 +30,7 @@ function exchange(socket, request) {
       clearTimeout(timer);
       timer = setTimeout(end, SILENCE_MS);
       const answer = JSON.parse(data);
+      if (answer.type === "ERROR") answer.content = translatedRefusal(answer.content);
       if (answer.message_id === "s" || answer.type === "ERROR") end(answer);
     };
     socket.send(JSON.stringify({ message_id: "s", ...request }));
@@ -45,7 +48,7 @@ export async function askAnyServer(request) {
   known.learn(ofAll().servers, ofAll().homeId, HOME);
   // A proxy may lead to another server the second time.
   const left = [...known.addresses, HOME];
-  let refusal = { code: "STRANDED", reason: "no server can be reached" };
+  let refusal = { code: "STRANDED", reason: t("no server can be reached") };
   for (let isRepeated = false; ; isRepeated = true) {
     const [socket, address] = await new Promise((resolve) => dial(new Set(left), (/** @type {unknown[]} */ ...opened) => resolve(opened)));
     if (!socket) return refusal;

@@ -25,6 +25,8 @@ let translations = new Map();
 let pluralRules;
 /** @type {Intl.NumberFormat | undefined} */
 let numberFormat;
+/** @type {Map<string, Intl.ListFormat>} */
+const listFormats = new Map();
 
 /** @param {string} tag @param {string | undefined} locale @param {Record<string, string>} texts the content of the language's file */
 export function useLanguage(tag, locale, texts) {
@@ -49,12 +51,23 @@ export const formatUnit = (number, unit, unitDisplay = "long") =>
 
 /** An English reason with a capital and a full stop. A translated one is a sentence already. @param {string} reason */
 export function asSentence(reason) {
-  const isEnglish = language.tag === ENGLISH || /^[ -~]*[\w)]$/.test(reason);
+  const isEnglish = language.tag === ENGLISH || /^[a-z][ -~]*$/.test(reason);
   return isEnglish ? reason.replace(/^./, (first) => first.toUpperCase()).replace(/[^.?!]$/, "$&.") : reason;
 }
 
-/** "a, b, and c", or "a, b, or c". @param {string[]} items @param {Intl.ListFormatType} [type] */
-export const formatList = (items, type = "conjunction") => new Intl.ListFormat(language.tag, { type }).format(items.map(shownValue));
+/** "a, b, and c", "a, b, or c", or if narrow "a, b, c". @param {string[]} items @param {Intl.ListFormatType} [type] @param {Intl.ListFormatStyle} [style] */
+export function formatList(items, type = "conjunction", style = "long") {
+  const key = `${language.tag} ${type} ${style}`;
+  const format = listFormats.get(key) ?? new Intl.ListFormat(language.tag, { type, style });
+  listFormats.set(key, format);
+  return format.format(items.map(shownValue));
+}
+
+/** The first `most` of `names`, and the number of the others. @param {string[]} names @param {number} [most] */
+export function formatNames(names, most = Infinity) {
+  const shown = formatList(names.slice(0, most), "conjunction", "narrow");
+  return names.length > most ? tn("{{names}} and {{count}} more", "{{names}} and {{count}} more", { names: shown, count: names.length - most }) : shown;
+}
 
 /** In a right-to-left sentence, a value keeps its own direction. @template Value @param {Value} value @returns {Value | string} */
 function shownValue(value) {
@@ -69,12 +82,20 @@ export function fill(template, values) {
   return /** @type {(string | Node)[]} */ (parts.filter((part) => part !== ""));
 }
 
-/** @param {string} one @param {string} other @param {number} count */
-function pluralTemplate(one, other, count) {
-  const english = count === 1 ? one : other;
-  if (translations.size === 0) return english;
+/** @param {string} key the English plural @param {number} count */
+function pluralTranslationOf(key, count) {
+  if (translations.size === 0) return undefined;
   pluralRules ??= new Intl.PluralRules(language.tag);
-  return translationOf(`${other}_${pluralRules.select(count)}`) ?? english;
+  return translationOf(`${key}_${pluralRules.select(count)}`);
+}
+
+/** @param {string} one @param {string} other @param {number} count */
+const pluralTemplate = (one, other, count) => pluralTranslationOf(other, count) ?? (count === 1 ? one : other);
+
+/** The text with a `key` that a server has sent, if the language has it. @param {string} key @param {Values} [values] @returns {string | undefined} */
+export function translated(key, values = {}) {
+  const template = (values.count !== undefined && pluralTranslationOf(key, Number(values.count))) || translationOf(key);
+  return template && fill(template, values).join("");
 }
 
 /** As `t`, for a sentence around elements, such as a link. @param {string} english @param {ValuesWithNodes} values */

@@ -1,0 +1,17 @@
+// Translates the refusals of the servers, where they enter the page. Without a translation, the English `reason` stays.
+
+import { ENGLISH, language, translated, translationOf } from "../text/language.js";
+import { causeOf } from "./cause.js";
+
+/**
+ * @template {{reason?: string, text?: {key: string, values?: import("../text/language.js").Values}}} Refusal
+ * @param {Refusal} error the content of an ERROR @returns {Refusal} with its `reason` in the page's language
+ */
+export function translatedRefusal(error) {
+  if (language.tag === ENGLISH || typeof error?.reason !== "string") return error;
+  const { reason, text } = error;
+  // An older server sends no key, and only its English words tell the cause.
+  const { cause, siteUrl } = causeOf(error);
+  const translation = text ? translated(text.key, text.values) : translationOf(reason);
+  return { ...error, cause, site_url: siteUrl, reason: translation ?? reason };
+}
