@@ -64,7 +64,7 @@ export function followUnsent() {
     const failed = uploads.find(({ failure }) => failure);
     for (const { note } of uploads) needed.add(note.key);
     if (message.failure) continue;
-    if (failed) {
+    if (failed?.failure) {
       const values = { room: chat.rooms.get(message.room)?.title ?? message.room, file: isolated(failed.note.name), reason: failed.failure };
       message.failure = t("{{file}} was not uploaded: {{reason}}", values);
       chat.connection?.save();

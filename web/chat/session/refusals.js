@@ -4,14 +4,16 @@ import { ENGLISH, language, translated, translationOf } from "../text/language.j
 import { causeOf } from "./cause.js";
 
 /**
- * @template {{reason?: string, text?: {key: string, values?: import("../text/language.js").Values}}} Refusal
+ * @template {{reason?: string, plain_reason?: string, text?: {key: string, values?: import("../text/language.js").Values}}} Refusal
  * @param {Refusal} error the content of an ERROR @returns {Refusal} with its `reason` in the page's language
  */
 export function translatedRefusal(error) {
   if (language.tag === ENGLISH || typeof error?.reason !== "string") return error;
-  const { reason, text } = error;
+  const { reason, plain_reason: plain = reason, text } = error;
   // An older server sends no key, and only its English words tell the cause.
   const { cause, siteUrl } = causeOf(error);
-  const translation = text ? translated(text.key, text.values) : translationOf(reason);
-  return { ...error, cause, site_url: siteUrl, reason: translation ?? reason };
+  const translation = text ? translated(text.key, text.values) : translationOf(plain);
+  // An operator's reason ends with the setting that lifts a limit.
+  const advice = reason.startsWith(plain) ? reason.slice(plain.length) : "";
+  return { ...error, cause, site_url: siteUrl, reason: translation ? translation + advice : reason };
 }

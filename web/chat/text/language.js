@@ -30,7 +30,7 @@ const listFormats = new Map();
 
 /** @param {string} tag @param {string | undefined} locale @param {Record<string, string>} texts the content of the language's file */
 export function useLanguage(tag, locale, texts) {
-  const isRightToLeft = tag !== ENGLISH && RIGHT_TO_LEFT_SCRIPTS.includes(new Intl.Locale(tag).maximize().script);
+  const isRightToLeft = tag !== ENGLISH && RIGHT_TO_LEFT_SCRIPTS.includes(new Intl.Locale(tag).maximize().script ?? "");
   Object.assign(language, { tag, locale, isRightToLeft });
   translations = new Map(Object.entries(texts));
   pluralRules = numberFormat = undefined;
