@@ -41,9 +41,6 @@ export function hueOf(name) {
   return (hash * 137) % 360;
 }
 
-// "1 message", "3 messages".
-export const counted = (count, thing) => `${count} ${thing}${count === 1 ? "" : "s"}`;
-
 /**
  * `text` without the narrow spaces that make its mentions exact: src/domain/mentions/exact.rs.
  * @param {string} text @param {string} [mention] the mention that precedes it
