@@ -3,7 +3,7 @@
 import { cardOf, home, statusOf } from "../model/home.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
-import { formatList, language, t, tn } from "../text/language.js";
+import { formatNames, language, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { hint, menuButtons, openMenu } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -29,10 +29,10 @@ function localTimeOf(name) {
 /** @param {string} name @returns {string[]} the lines of the card */
 function linesOf(name) {
   const members = home.groups.get(name);
-  if (members) return [`@${name}`, tn("{{count}} member", "{{count}} members", { count: members.length }), formatList(members.map((one) => isolated(nameOf(one))))];
+  if (members) return [`@${name}`, tn("{{count}} member", "{{count}} members", { count: members.length }), formatNames(members.map((one) => isolated(nameOf(one))))];
   const groups = [...home.groups].filter(([, users]) => users.includes(name)).map(([group]) => `@${group}`);
   const notes = notesOf({ ...people.accounts.get(name), name, online: chat.members?.isOnline(name) });
-  return [nameOf(name), groups.length > 0 ? `${notes} · ${t("in {{groups}}", { groups: formatList(groups) })}` : notes, statusOf(name), localTimeOf(name)];
+  return [nameOf(name), groups.length > 0 ? `${notes} · ${t("in {{groups}}", { groups: formatNames(groups) })}` : notes, statusOf(name), localTimeOf(name)];
 }
 
 /** @param {string} name @param {Element} anchor */

@@ -42,10 +42,12 @@ export const wantedLanguage = () => bestLanguage([ofAll().language ?? "", ...nav
 /** Puts the wanted language in use. */
 export async function loadLanguage() {
   const [chosen, tag] = [ofAll().language, wantedLanguage()];
-  const texts = tag === ENGLISH ? {} : await fetchTexts(tag);
-  if (!texts) return;
+  // The first use of `Intl` takes milliseconds, so the file is on its way meanwhile.
+  const fetching = tag === ENGLISH ? {} : fetchTexts(tag);
   // English is also the fallback, and then dates follow the browser.
   const locale = tag === ENGLISH && !chosen ? undefined : (bestLanguage([tag], navigator.languages) ?? tag);
+  const texts = await fetching;
+  if (!texts) return;
   useLanguage(tag, locale, texts);
   Object.assign(document.documentElement, { lang: tag, dir: language.isRightToLeft ? "rtl" : "ltr" });
   if (tag !== ENGLISH) translateElement(document.body);
