@@ -20,7 +20,7 @@ const WANTED_AT_START = wantedLanguage();
 /** The name of a language in that language. @param {string} tag */
 function ownNameOf(tag) {
   try {
-    return new Intl.DisplayNames([tag], { type: "language" }).of(tag).replace(/^./, (first) => first.toLocaleUpperCase(tag));
+    return (new Intl.DisplayNames([tag], { type: "language" }).of(tag) ?? tag).replace(/^./, (first) => first.toLocaleUpperCase(tag));
   } catch {
     return tag; // The file's name is not a language tag.
   }

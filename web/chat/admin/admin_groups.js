@@ -25,7 +25,11 @@ export async function groupsView(admin) {
     use: (members) => ask("TEAM", { kind: "group", name, members }).then(() => void admin.showGroups()),
   });
   const field = element("input", { name: "group", autocomplete: "off", autocapitalize: "none", required: true, placeholder: "support" });
-  const add = async () => void edit(checkedUserName(await proposal(field.value)));
+  const add = async () => {
+    const name = await proposal(field.value);
+    if (!name) throw new Error(t("Please choose a name with the letters a-z."));
+    return void edit(checkedUserName(name));
+  };
   const rows = [...groups].map(([name, members]) => rowOf({ title: `@${name}`, note: formatList(members.map((one) => isolated(nameOf(one)))), open: () => edit(name) }));
   return [
     hint(t("A mention of a group notifies those of its members who may read the room.")),

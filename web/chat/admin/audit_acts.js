@@ -96,6 +96,7 @@ const SENTENCES = {
     tnParts("{{actor}} deleted {{count}} old message in {{room}} by retention", "{{actor}} deleted {{count}} old messages in {{room}} by retention", { ...values, count: Number(values.count) }),
   // The team
   "named the team": (values) => tParts("{{actor}} named the team", values),
+  "changed the team's language": (values) => tParts("{{actor}} changed the team’s language", values),
   "added the emoji {emoji}": (values) => tParts("{{actor}} added the emoji {{emoji}}", values),
   "removed the emoji {emoji}": (values) => tParts("{{actor}} removed the emoji {{emoji}}", values),
   "set the members of the group {group} ({number})": (values) => tParts("{{actor}} set the members of the group {{group}} ({{number}})", values),
