@@ -56,6 +56,7 @@ impl Overview<'_> {
         let (state, is_site) = (self.0, !self.0.sites.is_empty());
         let is_keyed = is_0_4 && KeyedId::parse(&entry.message_id).is_some();
         match change {
+            _ if (is_0_6 || is_0_8) && is_site && change.makes_private() => true,
             C::Chat => self.chat_uses(version, entry),
             C::Edit(_) | C::Delete(_) if is_0_7 && is_site => true,
             C::Edit(edit) => {
@@ -72,12 +73,10 @@ impl Overview<'_> {
             }
             C::Create(_) | C::Invite(_) | C::Follow(_) => is_keyed || is_0_5,
             C::Kick(_) => is_keyed || is_0_5 && state.count_accounts() > 0,
-            C::Room(room) => {
-                is_0_4 || is_0_6 && is_site && room.private == Some(true) && !room.is_new
-            }
+            C::Room(_) => is_0_4,
             C::Read(_) => is_keyed || is_0_6 && is_site,
             C::Timer(timer) => is_0_4 || is_0_6 || is_0_7 && timer.is_quoting(),
-            C::Account(order) => account_uses(version, order, is_site),
+            C::Account(order) => account_uses(version, order),
             C::OutdatedAccount => false,
             C::Team(change) => is_0_4 || is_0_6 && matches!(change, TeamChange::Command { .. }),
             C::FileSynced(synced) => is_0_4 && synced.in_bucket,
@@ -135,12 +134,23 @@ fn import_uses(version: RulesVersion, item: &ImportItem) -> bool {
         || version == V0_8 && item.needs_rules_0_8()
 }
 
-fn account_uses(version: RulesVersion, order: &AccountEntry, is_site: bool) -> bool {
-    use AccountContent::{Access, Erase, Remove, Token};
+fn account_uses(version: RulesVersion, order: &AccountEntry) -> bool {
+    use AccountContent::{Erase, Remove, Token};
     // A new token or webhook must not count as one from before version 0.6.
     let makes_token = matches!(order.change, Token { .. });
-    let makes_private = matches!(order.change, Access { change: AccessChange::Private, .. });
     version == V0_4 && (order.restricted || matches!(order.change, Remove { .. } | Erase { .. }))
-        || version == V0_5 && makes_token
-        || version == V0_6 && (makes_token || is_site && makes_private)
+        || matches!(version, V0_5 | V0_6) && makes_token
+}
+
+impl Change {
+    /// Whether this change makes an existing room private.
+    pub(super) fn makes_private(&self) -> bool {
+        match self {
+            Self::Room(room) => room.private == Some(true) && !room.is_new,
+            Self::Account(order) => {
+                matches!(order.change, AccountContent::Access { change: AccessChange::Private, .. })
+            }
+            _ => false,
+        }
+    }
 }

@@ -22,7 +22,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8};
 
 /// What a subject is. Each needs only those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
@@ -108,6 +108,19 @@ impl Value {
         match self {
             Self::Room(audience) => audience.arrivals.clear(),
             Self::Rules(rules) => rules.grants = Grants::default(),
+            _ => {}
+        }
+    }
+
+    pub(super) fn has_fields_0_8(&self) -> bool {
+        matches!(self, Self::Person(person) if !person.left.is_empty())
+            || matches!(self, Self::Rules(rules) if !rules.kept.is_empty())
+    }
+
+    fn drop_fields_0_8(&mut self) {
+        match self {
+            Self::Person(person) => person.left.clear(),
+            Self::Rules(rules) => rules.kept.clear(),
             _ => {}
         }
     }
@@ -382,6 +395,10 @@ impl ReplicatedStorage {
         // A server of version 0.6 drops these fields, and all servers must have the same state.
         if !self.now.has_rules(V0_7) && record.value.has_fields_0_7() {
             Arc::make_mut(record).value.drop_fields_0_7();
+        }
+        // The same holds for version 0.7 and these.
+        if !self.now.has_rules(V0_8) && record.value.has_fields_0_8() {
+            Arc::make_mut(record).value.drop_fields_0_8();
         }
         let former = self.sites.directory.records.insert(subject.clone(), record.clone());
         let is_news = former.as_ref().is_none_or(|it| it.value != record.value);

@@ -27,7 +27,7 @@ impl Sites {
     }
 
     /// Whether the record of the account `user` lists `room_id`.
-    fn has_joined(&self, user: &str, room_id: &str) -> bool {
+    pub(super) fn has_joined(&self, user: &str, room_id: &str) -> bool {
         self.directory.person(user).is_some_and(|it| it.rooms.contains(room_id))
     }
 

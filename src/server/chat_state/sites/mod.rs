@@ -60,6 +60,7 @@ mod epochs;
 mod grants;
 mod groups;
 mod intake;
+mod leaving;
 mod lineage;
 mod members;
 mod mirror;
@@ -209,11 +210,17 @@ impl SiteEntry {
         }
     }
 
-    /// Whether the first site resumes after a restore.
+    /// Whether the first site resumes after a restore, or a [member's leaving may cross a room's closing](leaving).
     pub(super) fn needs_rules_0_8(&self, sites: &Sites) -> bool {
-        matches!(self.change, Change::Turn(Turn::Resume(_)))
-            && sites.standing == Standing::Restored
-            && *sites.directory.first() == sites.directory.own
+        match &self.change {
+            Change::Turn(Turn::Resume(_)) => {
+                sites.standing == Standing::Restored
+                    && *sites.directory.first() == sites.directory.own
+            }
+            Change::Request(request) => super::Change::of(&request.entry).makes_private(),
+            Change::Record(_, record) => record.value.has_fields_0_8(),
+            _ => false,
+        }
     }
 
     /// The new message that this entry brings from the home of its room.

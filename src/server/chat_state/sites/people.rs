@@ -34,7 +34,10 @@ pub(crate) struct Person {
     pub(crate) photo: Option<FileCopy>,
     away: String,
     pub(super) rooms: BTreeSet<String>,
-    /// For those of them that it has joined again: the last KICK that came before.
+    /// The rooms that the account has [left while they became private](super::leaving).
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) left: BTreeSet<String>,
+    /// For those of its `rooms` that it has joined again: the last KICK that came before.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) kicks: BTreeMap<String, Stamp>,
     /// Who it is at the identity provider, so that no other site makes a second account for that person.
@@ -83,6 +86,11 @@ impl Sites {
 
 impl Publisher<'_> {
     pub(super) fn publish_person(&mut self, name: &str) {
+        self.publish_person_who_left(name, None);
+    }
+
+    /// Publishes the record of `name`, with `left_room` among the rooms that the account has left.
+    pub(super) fn publish_person_who_left(&mut self, name: &str, left_room: Option<&str>) {
         let subject = Class::Person.of(name);
         let (sites, former) = (&*self.sites, self.sites.directory.person(name));
         // What people do for themselves never waits. It is merged with what this site may lack.
@@ -102,6 +110,8 @@ impl Publisher<'_> {
             let known = former.and_then(|it| it.kicks.get(room_id).copied());
             Some((room_id.clone(), sites.directory.last_kick(name, room_id).max(known)?))
         };
+        let left = former.iter().flat_map(|person| &person.left).map(String::as_str);
+        let left = left.chain(left_room).filter(|room_id| sites.directory.is_kept(name, room_id));
         let value = match self.people.account(name) {
             Some(account) => Value::Person(Box::new(Person {
                 role: account.role,
@@ -114,6 +124,7 @@ impl Publisher<'_> {
                 kicks: rooms.iter().filter(|_| merges).filter_map(kick).collect(),
                 subject: account.linked.as_ref().filter(|_| merges).map(|it| it.subject.clone()),
                 rooms,
+                left: left.map(String::from).collect(),
             })),
             None if was_there || self.people.is_erasing(name) => {
                 Value::Removed { is_erased: self.people.is_erasing(name) }
@@ -214,6 +225,7 @@ impl ReplicatedStorage {
                 self.edit_rooms().enter(name, room_id);
             }
         }
+        self.end_kept_memberships(name, &person.left);
         self.edit_people().enforce_waiting();
     }
 

@@ -22,7 +22,7 @@ use crate::server::chat_state::rooms::{Rooms, old_lists};
 
 use crate::domain::ids::Name;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8};
 use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -73,6 +73,9 @@ pub(crate) struct Rules {
     /// Only under the rules of version 0.7.
     #[serde(skip_serializing_if = "Grants::is_empty")]
     pub(super) grants: Grants,
+    /// The members from other sites who had only joined the room when it became private, each with the site. See [`super::leaving`].
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) kept: BTreeMap<String, String>,
 }
 
 impl Rules {
@@ -183,8 +186,11 @@ impl Publisher<'_> {
         let last = self.stamps().last_stamp(room_id);
         let grants =
             former.map(|former| former.grants.after(former.access.as_ref(), access.as_ref(), last));
+        let kept =
+            self.now.has_rules(V0_8).then(|| self.sites.kept_members(room_id, access.as_ref()));
         let rules = Rules {
             access,
+            kept: kept.unwrap_or_default(),
             grants: grants.unwrap_or_default(),
             writers: self.now.has_rules(V0_5).then_some(writers),
             topic: known.topic,
@@ -332,6 +338,9 @@ impl ReplicatedStorage {
             }
             self.sites.notify(Notice::Like(cause, Effect::Noted));
         }
+        if let Some(Record { value: Value::Rules(former), .. }) = former {
+            self.publisher().report_leavers(room_id, rules, former);
+        }
         self.install_rules(room_id);
     }
 
@@ -351,6 +360,10 @@ impl ReplicatedStorage {
         else {
             return;
         };
+        for user in rules.kept.keys().filter(|user| self.sites.directory.has_left(user, room_id)) {
+            rules.access.as_mut().map(|access| access.invited.remove(user));
+            rules.moderators.remove(user);
+        }
         if !is_home && !ChatFault::EarlyGrant.is_planted() {
             let last = self.stamps().last_stamp(room_id);
             for user in rules.grants.withhold(&mut rules.access, &self.rooms, room_id, last) {
