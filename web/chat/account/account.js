@@ -3,6 +3,7 @@
 import { mailPart, unprovenAddressPart } from "./mail.js";
 import { chat } from "../model/state.js";
 import { askWithProof } from "./proof.js";
+import { shownDeviceName } from "../session/device.js";
 import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { isolated } from "../text/text.js";
@@ -93,7 +94,7 @@ class Devices {
   }
 
   #row({ token, device, expires_ms: expires, is_this: isThis }) {
-    const name = device || t("A browser");
+    const name = shownDeviceName(device || "A browser");
     const date = new Date(expires).getTime() && new Date(expires).toLocaleDateString(language.locale, { dateStyle: "medium" });
     const note = isThis ? t("This device") : date ? t("Logged in until {{date}}", { date }) : t("Logged in until you log it out");
     const about = element("p", {}, element("bdi", {}, name), element("small", {}, note));

@@ -1,6 +1,6 @@
 // The list of what the user has put aside: first reminders and messages that wait for their time, and then saved messages.
 
-import { withQuote } from "../messages/commands.js";
+import { asReminder, withQuote } from "../messages/commands.js";
 import { linkIn } from "../messages/jump.js";
 import { chainOf, lookUp } from "../messages/linked.js";
 import { mark, tried } from "../messages/marking.js";
@@ -33,7 +33,7 @@ function timerEntry(timer) {
   const label = `${shortTime(at)} · ${room ? t("To {{room}}", { room: isolated(titleOf(room)) }) : t("Reminder")}`;
   const cancel = async () => (!room || (await confirmed(t("Delete this message before it is sent?"), t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
-  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, text)));
+  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, room ? text : asReminder(text))));
 }
 
 /** @param {Chat} said */

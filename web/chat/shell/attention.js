@@ -4,7 +4,8 @@ import { clearNotice, warn } from "./notice.js";
 import { home, isQuiet, teamName } from "../model/home.js";
 import { formatNumber, t, tn } from "../text/language.js";
 import { withoutMentionMarks } from "../text/text.js";
-import { isBareForward, wordsOf } from "../messages/commands.js";
+import { isBareForward } from "../messages/commands.js";
+import { translatedWordsOf } from "../messages/notices.js";
 import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { withoutStyles } from "../text/irc_styles.js";
@@ -117,7 +118,7 @@ function chime() {
 
 // The words of the message at `seq`. A forward without a comment has those of its original, if the user may read that.
 async function wordsAt(text, id, seq) {
-  if (!isBareForward(text)) return wordsOf(text);
+  if (!isBareForward(text)) return translatedWordsOf(text);
   const { quoted: [original] = [] } = await ask("QUOTATION", { quoted_by: seq }, id).catch(() => ({}));
   return original?.state === "shown" ? t("Forwarded: {{author}}: {{excerpt}}", { author: original.author, excerpt: original.excerpt }) : t("Forwarded: a message that you cannot read");
 }
