@@ -1,18 +1,19 @@
-// Reads the page for tour.py: its texts, the English among them, and those that are cut off.
+// Reads the page for tour.py: the names of its open dialogs, its English texts, and the texts that are cut off.
 // `foreign` has the words that are no text of the page, such as the names of people.
 window.proofread = (foreign) => {
   const ATTRIBUTES = ["aria-label", "title", "placeholder", "alt", "label"];
   // Code, secrets, and the names that Unicode and the time zone database give.
   const UNTRANSLATED = "[translate=no], noscript, svg, code, .factor-key, .recovery, .picker .grid button, [name=zone]";
   const ADDRESS = /\w+:\/\/\S+|\S+@\S+\.\w+|\b[0-9a-f]{8,}\b/g;
+  const COMMAND = /^(\/\w+|@here|@channel)$/;
   // The made-up language puts an accent on each of these letters.
   const UNMARKED = /[aceinosuy]/i;
   // These lines end with a user's text, of any length.
-  const ABRIDGED = ".answered";
+  const ABRIDGED = ".answered, .viewer p";
   const SLACK = 1.5;
 
   const nameOf = (node) => `${node.parentElement.closest("[id]")?.id ?? ""} ${node.localName}.${node.className}`;
-  const ownWords = (text) => (text.replace(ADDRESS, " ").match(/[\p{L}\d]+/gu) ?? []).filter((word) => /\p{L}/u.test(word) && !foreign.has(word.toLowerCase()));
+  const ownWords = (text) => (text.replace(COMMAND, "").replace(ADDRESS, " ").match(/[\p{L}\d-]+/gu) ?? []).filter((word) => /\p{L}/u.test(word) && !foreign.has(word.toLowerCase()));
   const isShown = (node) => node.checkVisibility({ visibilityProperty: true }) && !node.closest(".unseen");
 
   function boxesOf(text, start = 0, end = text.length) {
@@ -45,7 +46,7 @@ window.proofread = (foreign) => {
   function isCutInField(field) {
     const isSelect = field.matches("select");
     const text = isSelect ? field.selectedOptions[0].text : field.placeholder;
-    const { font, paddingLeft, paddingRight } = getComputedStyle(field);
+    const [{ paddingLeft, paddingRight }, { font }] = [getComputedStyle(field), getComputedStyle(field, isSelect ? null : "::placeholder")];
     const pen = Object.assign(document.createElement("canvas").getContext("2d"), { font });
     const room = field.clientWidth - Number.parseFloat(paddingLeft) - Number.parseFloat(paddingRight) - (isSelect ? 16 : 0);
     return ownWords(text).length > 0 && pen.measureText(text).width > room + SLACK && `${nameOf(field)}: "${text}" is wider than its field`;
@@ -65,6 +66,6 @@ window.proofread = (foreign) => {
     }
   }
   const english = texts.map(([name, text]) => [name, text, ownWords(text).filter((word) => UNMARKED.test(word))]).filter(([, , words]) => words.length > 0);
-  const dialogs = [...document.querySelectorAll("dialog[open]")].map(({ id }) => id);
-  return { dialogs, texts: texts.map(([, text]) => text), english: english.map(([name, text, words]) => `${name}: "${text}" has ${words.join(" ")}`), cut: cut.filter(Boolean) };
+  const dialogs = [...document.querySelectorAll("dialog[open]")].flatMap((dialog) => [dialog.id, dialog.ariaLabel ?? "", dialog.querySelector("h2")?.textContent ?? ""]);
+  return { dialogs, english: english.map(([name, text, words]) => `${name}: "${text}" has ${words.join(" ")}`), cut: cut.filter(Boolean) };
 };

@@ -16,8 +16,8 @@ from tests.harness.servers import ROOT, Client
 SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 # Of a contact sheet: its columns, its rows, and the width of each picture.
 SHEETS = {"desktop": (2, 3, 960), "phone": (5, 2, 390)}
-# The names of products and servers.
-NAMES = ["roundtable", "chrome", "linux", "n1", "n2", "n3"]
+# The names of products, servers and settings.
+NAMES = ["roundtable", "chrome", "linux", "n1", "n2", "n3", "smtp-server", "mail-from", "chat-url"]
 PROOFREAD = Path(__file__).with_name("proofreader.js").read_text() + "return proofread(new Set(arguments[0]))"
 SCROLL_ON = """const part = [document.scrollingElement, ...document.querySelectorAll('#welcome, dialog[open]:last-of-type :is(.view, dl), #help[open] dl')]
       .findLast((one) => one.scrollHeight - one.clientHeight - one.scrollTop > 30);
@@ -26,7 +26,10 @@ SCROLL_ON = """const part = [document.scrollingElement, ...document.querySelecto
 # The title or the question with which a script opens a dialog.
 OPENS_DIALOG = re.compile(r'(?:new Sheet|[sS]heet\.show|confirmed|openMenu|openDialog|choosePeople)\((?:"\w+", |\{\s*title: )?t\(("(?:[^"\\]|\\.)*")')
 # The dialogs that the tour cannot reach, and what each needs.
-UNVISITED = {}
+UNVISITED = {
+    "Language": "a browser that stores nothing",
+    "This change needs a recent sign-on. Sign on again, and then repeat the change.": "a sign-on that is many minutes old",
+}
 
 
 def dialogs_in_scripts():
@@ -50,20 +53,19 @@ class LanguageCase(Case):
 
 class MadeUpLanguage(LanguageCase):
     def test_no_stop_of_the_tour_has_english_or_a_text_that_is_cut_off(self):
-        page, texts, dialogs, faults = self.open(MADE_UP, "phone"), set(), set(), {}
+        page, dialogs, faults = self.open(MADE_UP, "phone"), set(), {}
 
         def look(stop):
             seen = self.proofread()
-            texts.update(seen["texts"])
             dialogs.update(seen["dialogs"])
             for fault in seen["english"] + seen["cut"]:
                 faults.setdefault(fault, stop)
 
         Tour(self, page, self.language, look).run()
-        self.assertFalse(faults, "".join(f"\n{stop}: {fault}" for fault, stop in faults.items()))
-        unvisited = {title for title in dialogs_in_scripts() if not any(re.search(self.language.pattern(title), text) for text in texts)}
+        unvisited = {title for title in dialogs_in_scripts() if not any(re.fullmatch(self.language.pattern(title), name) for name in dialogs)}
         unvisited |= set(re.findall(r'<dialog id="([\w-]+)"', (ROOT / "web/chat/index.html").read_text())) - dialogs
-        self.assertEqual(unvisited, set(UNVISITED), "tour.py has a stop for each dialog")
+        lines = [f"{stop}: {fault}" for fault, stop in faults.items()] + [f"tour.py has no stop at: {title}" for title in unvisited - set(UNVISITED)]
+        self.assertEqual(len(lines), 0, "\n" + "\n".join(lines))
 
 
 class RightToLeft(LanguageCase):

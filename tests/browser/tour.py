@@ -24,10 +24,8 @@ PICTURE = ROOT / "web/chat/icon.png"
 # Takes a step if its element is there: a click, or with a value, typing.
 STEP = """const [selector, value] = arguments;
     const node = [...document.querySelectorAll(selector)].findLast((one) => one.checkVisibility() && !one.disabled && !one.ariaDisabled);
-    if (node && value === null) {
-      node.dispatchEvent(new PointerEvent('pointermove', {bubbles: true}));
-      node.click();
-    } else if (node) {
+    if (value === null) node?.click();
+    else if (node) {
       node.value = value;
       node.dispatchEvent(new Event('input', {bubbles: true}));
     }
@@ -179,9 +177,13 @@ class Tour:
         anna.ask("TIMER", content={**timer, "id": "a", "what": "reminder"})
         anna.ask("TIMER", room_id="orion", content={**timer, "id": "b", "what": "message"})
         clara.say(SHORT, "anna+clara")
-        bruno.say(f"@anna {SHORT}", "lyra")
+        # More than the inbox lists.
+        for number in range(22):
+            bruno.say(SHORT if number else f"@anna {SHORT}", "lyra")
 
     def login(self):
+        # As in a browser that has no notifications, for which the page has advice.
+        self.page.devtools("Page.addScriptToEvaluateOnNewDocument", source="delete window.Notification")
         self.load(self.chat.url() + "#orion")
         self.then("login-as-guest", shows="#use-password")
         self.stop("get-an-account", "#no-account", shows=".sheet .command")
@@ -196,13 +198,16 @@ class Tour:
 
     def actions(self):
         """The steps that open the menu of the last own message."""
-        return "#messages [data-state=safe] time", *([] if self.page.is_phone else [".tools .others"])
+        last = "#messages > :nth-last-child(1 of [data-state=safe]) time"
+        # Only a real mouse brings up the tools.
+        return (last,) if self.page.is_phone else (lambda: self.page.click(last), ".tools .others")
 
     def say(self, text):
         return ("#field", text), "#composer > button:last-child"
 
     def messages(self):
         self.stop("thread", "#messages .replies", shows="#thread .message ~ .message")
+        self.stop("typing", lambda: self.bruno.send(b'{"type": "TYPING", "room_id": "orion"}\n'), shows="#typing:not(:empty)")
         self.stop("card", "#messages [data-person=bruno]", shows=".card")
         self.stop("actions", *self.say(SHORT), *self.actions(), shows=".message-actions")
         self.then("delete-message", ".menu [name=delete]", shows=QUESTION)
@@ -243,8 +248,9 @@ class Tour:
         if self.page.is_phone:
             self.stop("rooms", "#show-rooms", shows="#rooms-panel")
             self.stop("members", "#show-members", shows="#members-panel li")
-        self.stop("inbox", "#show-inbox", shows=".part-head")
-        self.then("mentions", "#side [name=mentions]", shows="#side:has([name=mentions][aria-current]) .entry")
+        self.stop("inbox", "#show-inbox", shows=".part-rest")
+        self.then("mark-all-read", "#side-action", shows=QUESTION)
+        self.then("mentions", ".question .plain", "#side [name=mentions]", shows="#side:has([name=mentions][aria-current]) .entry")
         self.then("threads", "#side [name=threads]", shows="#side:has([name=threads][aria-current]) .entry")
         self.stop("later", "#show-later", shows="#side .entry")
         self.then("delete-timer", "#side .entry:nth-child(-n+3) [name=delete]", shows=QUESTION)
@@ -283,6 +289,7 @@ class Tour:
 
     def own_account(self):
         self.stop("own-menu", "#me", shows="#own-menu")
+        self.then("notifications", "#notifications", shows=".sheet .view > *")
         self.stop("help", *own_menu("#show-help"), shows="#help")
         self.stop("profile", *own_menu("#show-profile"), submit("profile"), shows=outcome("profile"))
         self.stop("do-not-disturb", *own_menu("#show-quiet"), submit("hours"), shows=outcome("hours"))
