@@ -15,7 +15,7 @@ from tests.harness.servers import ROOT, Client
 
 SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 # Of a contact sheet: its columns, its rows, and the width of each picture.
-SHEETS = {"desktop": (2, 3, 960), "phone": (5, 2, 390)}
+SHEETS = {"desktop": (2, 2, 760), "phone": (4, 1, 390)}
 # The names of products, servers and settings.
 NAMES = ["roundtable", "chrome", "linux", "n1", "n2", "n3", "smtp-server", "mail-from", "chat-url"]
 PROOFREAD = Path(__file__).with_name("proofreader.js").read_text() + "return proofread(new Set(arguments[0]))"

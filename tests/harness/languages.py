@@ -18,7 +18,9 @@ def serve_made_up_languages(case):
     pages = shutil.copytree(ROOT / "web", case.folder() / "web")
     languages = pages / "languages"
     subprocess.run([sys.executable, "-B", ROOT / "scripts/texts.py", "--pseudo", languages / f"{MADE_UP}.json"], check=True)
-    shutil.copy(languages / f"{MADE_UP}.json", languages / f"{MADE_UP_RIGHT_TO_LEFT}.json")
+    texts = Language(languages, MADE_UP).texts
+    plurals = {key.removesuffix("other") + form: text for key, text in texts.items() if key.endswith("_other") for form in ("zero", "two", "few", "many")}
+    (languages / f"{MADE_UP_RIGHT_TO_LEFT}.json").write_text(json.dumps(texts | plurals))
     case.enterContext(mock.patch.dict(ENV, ROUNDTABLE_PAGE_FOLDER=str(pages)))
     return languages
 
