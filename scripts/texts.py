@@ -99,11 +99,23 @@ def texts_of_script(path: Path) -> Iterator[Text]:
             yield Text(unquoted(first), unquoted(first))
 
 
+def texts_of_server(path: Path) -> Iterator[Text]:
+    """The texts that src/system/languages.rs translates, in Rust or in the certificate page."""
+    source = path.read_text().split("#[cfg(test)]\nmod tests {")[0]
+    if path.suffix == ".html":
+        yield from (Text(english, english) for english in re.findall(r"\[\[([^|\]]+)", source))
+    for english in re.findall(rf"\.translate\(\s*({LITERAL})", source):
+        yield Text(unquoted(english), unquoted(english))
+    for one, other in re.findall(rf"\.translate_plural\(\s*\[\s*({LITERAL}),\s*({LITERAL})", source):
+        yield Text(unquoted(other), unquoted(other), unquoted(one))
+
+
 def texts_of_code() -> dict[Text, list[Path]]:
     """Each text, with the files that use it."""
     page = ROOT / "web/chat"
     sources = [(page / "index.html", texts_of_html(page / "index.html"))]
     sources += [(path, list(texts_of_script(path))) for path in sorted(page.rglob("*.js"))]
+    sources += [(path, list(texts_of_server(path))) for path in [ROOT / "web/certificate/index.html", *sorted((ROOT / "src").rglob("*.rs"))]]
     places: dict[Text, list[Path]] = {}
     for path, texts in sources:
         for text in dict.fromkeys(texts):

@@ -163,6 +163,7 @@ impl Contents<'_> {
         if args.all {
             manifest.groups.clone_from(archivist.0.people.groups());
             manifest.meeting = archivist.0.people.meeting().into();
+            manifest.language = archivist.0.people.team_language().into();
             manifest.timers = archivist.timers().count();
         }
         if manifest.timers > 0 {

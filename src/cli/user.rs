@@ -8,6 +8,7 @@ pub(super) mod naming;
 mod webhook;
 
 use std::collections::BTreeMap;
+use std::io::IsTerminal as _;
 use std::path::Path;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
@@ -29,7 +30,7 @@ use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
 use crate::domain::ids::Name;
-use crate::domain::input::name::new_user;
+use crate::domain::input::name::{has_uncertain_reading, new_user};
 use crate::domain::visible::{visible, visible_lines};
 use crate::domain::webhook::Listed;
 use crate::error::StartError;
@@ -269,6 +270,17 @@ fn choose_names(
 ) -> Result<Option<Naming>, StartError> {
     let is_full_name = !add.typed.is_empty() && new_user(&add.typed).is_err();
     let is_chosen = add.user_name.is_some();
+    // A script cannot be asked, so it gets some reading.
+    if !is_chosen
+        && has_uncertain_reading(&add.typed)
+        && std::io::stdin().is_terminal()
+        && std::io::stderr().is_terminal()
+    {
+        return Err(StartError::Other(format!(
+            "the reading of {} depends on the language; choose a user name with --user-name",
+            visible(&add.typed)
+        )));
+    }
     if let Some(chosen) = add.user_name {
         *name = chosen;
     }

@@ -8,6 +8,7 @@
 pub(crate) mod address;
 #[cfg(feature = "web")]
 pub(crate) mod json;
+pub(crate) mod language;
 pub(crate) mod moment;
 pub(crate) mod name;
 pub(crate) mod quantity;

@@ -21,6 +21,7 @@ use crate::domain::content::import::{
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
+use crate::domain::input::language::check_tag;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
 use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7, V0_8};
@@ -266,6 +267,16 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// `tag` if the chat can store it, or else an empty text. `whose` is for the report.
+    fn storable_language(&mut self, tag: &str, whose: &str) -> String {
+        if tag.is_empty() || self.plan.rules >= V0_8 && check_tag(tag).is_ok() {
+            return tag.into();
+        }
+        let what = "languages, which need a valid tag, and version 0.8 on all servers";
+        self.plan.report.left_out.add(what, whose);
+        String::new()
+    }
+
     /// Chooses the name of a new account for `person`.
     fn new_user_name(&mut self, person: &Person) -> Name {
         let wanted = readable(&[&person.name, &person.display_name]);
@@ -320,11 +331,13 @@ impl Sink for Planner<'_> {
                 };
                 self.plan.report.changed.add(what, &name);
             }
+            let language = self.storable_language(&person.language, &name);
             self.plan.items.push(ImportItem::Person(ImportedPerson {
                 source: source.clone(),
                 name: name.clone(),
                 exists,
                 display_name: one_line(&person.display_name, Profile::TEXT_BYTES_MAX),
+                language,
                 role,
                 unrestricted: role == Role::Guest && !is_restricted,
                 slack_id: self.slack_id(&person.id, ['U', 'W']),
@@ -366,6 +379,13 @@ impl Sink for Planner<'_> {
     fn team(&mut self, name: &str) {
         let name = Some(one_line(name, TEAM_BYTES_MAX)).filter(|it| !it.is_empty());
         self.plan.items.extend(name.map(ImportItem::Team));
+    }
+
+    fn team_language(&mut self, tag: String) {
+        let language = self.storable_language(&tag, "the team");
+        if !language.is_empty() {
+            self.plan.items.push(ImportItem::Change(TeamChange::Language { language }));
+        }
     }
 
     fn groups(&mut self, groups: Groups, url: String) {

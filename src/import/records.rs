@@ -52,6 +52,9 @@ pub(crate) trait Sink {
     /// Names the team.
     fn team(&mut self, _name: &str) {}
 
+    /// Sets the language of the team, unless the tag is empty.
+    fn team_language(&mut self, _tag: String) {}
+
     /// Adds the named groups, with the ids of their members, and the meeting service unless that is empty.
     fn groups(&mut self, _groups: Groups, _meeting: String) {}
 
@@ -102,6 +105,8 @@ pub(crate) struct Person {
     pub(crate) display_name: String,
     /// Only used for the invitation. May be empty.
     pub(crate) email: String,
+    /// The tag of the language that the person has chosen. May be empty.
+    pub(crate) language: String,
     pub(crate) kind: PersonKind,
     /// Only an archive of Roundtable has it, with whether a guest is restricted.
     pub(crate) role: Option<(Role, bool)>,

@@ -65,6 +65,9 @@ impl Report {
             ImportItem::Change(TeamChange::Meeting { url }) => {
                 self.of_team.add("meeting service", url);
             }
+            ImportItem::Change(TeamChange::Language { language }) => {
+                self.of_team.add("language", language);
+            }
             ImportItem::Team(name) => self.of_team.add("name", name),
             _ => {}
         }

@@ -72,6 +72,7 @@ impl Export for Roundtable {
             timers,
             groups,
             meeting,
+            language,
         } = manifest;
         if format != FORMAT {
             return Err(ImportError(format!(
@@ -79,6 +80,7 @@ impl Export for Roundtable {
             )));
         }
         sink.team(&team);
+        sink.team_language(language);
         self.lines((PEOPLE, people), |line, _| {
             sink.person(person(line));
             Ok(())
@@ -118,13 +120,24 @@ impl Export for Roundtable {
 }
 
 fn person(
-    ArchivedPerson { id, display_name, role, restricted, disabled, bot, needs_factor, email }: ArchivedPerson,
+    ArchivedPerson {
+        id,
+        display_name,
+        role,
+        restricted,
+        disabled,
+        bot,
+        needs_factor,
+        email,
+        language,
+    }: ArchivedPerson,
 ) -> Person {
     Person {
         name: id.clone(),
         id,
         display_name,
         email,
+        language,
         kind: if restricted { PersonKind::Guest } else { PersonKind::Member },
         role: Some((role, restricted)),
         is_bot: bot,

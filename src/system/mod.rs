@@ -1,7 +1,9 @@
-//! What the process needs from the operating system: threads, limits, standard error, and text files.
+//! What the process needs from the operating system: threads, limits, standard error, text files, and the files of translations.
 //!
 //! Must not know: sockets, rooms, servers. `allocator.rs` is a module of `main.rs`, because it restarts the program.
 
+#[cfg(any(feature = "replicated-log", feature = "web"))]
+pub(crate) mod languages;
 pub mod limits;
 pub mod logging;
 pub mod open_files;

@@ -205,6 +205,11 @@ pub fn values(data: &[u8]) {
         input::moment::leading(&text, &crate::cli::render::local(0)),
         input::address::meeting_url(&text),
     );
+    for tag in input::language::accepted(text.split(',')) {
+        assert!(tag.is_ascii() && input::language::check_tag(&tag).is_ok());
+    }
+    #[cfg(feature = "replicated-log")]
+    crate::system::languages::Language::best([&*text]).fill(&text, &[("a", &text)]);
     let _ = (input::secret_file::secret(&text), input::secret_file::login(&text));
     if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
         assert!(keys.to_lines().lines().count() <= 3);

@@ -39,6 +39,8 @@ pub(crate) struct Manifest {
     pub(crate) groups: super::home::Groups,
     #[serde(default)]
     pub(crate) meeting: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) language: String,
     /// `None` in an archive of version 0.4, which also has neither bots nor required factors.
     pub(crate) lacks: Option<Lacks>,
 }
@@ -60,6 +62,9 @@ pub(crate) struct ArchivedPerson {
     pub(crate) needs_factor: bool,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) email: String,
+    /// The language that the person has chosen.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) language: String,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

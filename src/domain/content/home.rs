@@ -72,7 +72,8 @@ pub(crate) struct QuietHours {
     pub(crate) zone: String,
 }
 
-/// PROFILE: the parts of a [`Card`] that change. An empty text, 0, and hours that end as they begin remove a part.
+/// PROFILE: the parts of a [`Card`] that change, and the languages, which only the account itself sees.
+/// An empty text, 0, and hours that end as they begin remove a part.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CardChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -83,6 +84,19 @@ pub(crate) struct CardChange {
     pub(crate) quiet_until: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quiet_hours: Option<QuietHours>,
+    /// The tag of the language that the person has chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) language: Option<String>,
+    /// That of the language that the person's browser prefers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) browser_language: Option<String>,
+}
+
+impl CardChange {
+    /// Whether it has something that needs version 0.8.
+    pub(crate) fn chooses_language(&self) -> bool {
+        self.language.as_ref().is_some_and(|tag| !tag.is_empty())
+    }
 }
 
 /// TEAM.
@@ -115,6 +129,10 @@ pub(crate) enum TeamChange {
     Meeting {
         url: String,
     },
+    /// The language of mails and notifications at this site, for accounts that have none. An empty tag removes it.
+    Language {
+        language: String,
+    },
     /// Gives a slash command to a bot of this site. An empty `bot` removes the command.
     Command {
         name: String,
@@ -129,9 +147,20 @@ impl TeamChange {
         matches!(self, Self::Emoji { .. } | Self::Group { .. } | Self::Meeting { .. })
     }
 
+    /// Whether version 0.7 cannot read it.
+    pub(crate) fn needs_rules_0_8(&self) -> bool {
+        matches!(self, Self::Language { .. })
+    }
+
     /// Whether it concerns everybody, at all sites.
     pub(crate) fn is_for_all(&self) -> bool {
-        !matches!(self, Self::Invite { .. } | Self::Revoke { .. } | Self::Command { .. })
+        !matches!(
+            self,
+            Self::Invite { .. }
+                | Self::Revoke { .. }
+                | Self::Language { .. }
+                | Self::Command { .. }
+        )
     }
 }
 
@@ -175,6 +204,8 @@ pub(crate) struct Link {
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct HomeAnswer {
     pub(crate) team: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) team_language: String,
     /// The file of each of the team's emoji.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) emoji: BTreeMap<String, Index>,
@@ -188,6 +219,12 @@ pub(crate) struct HomeAnswer {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_new: bool,
     pub(crate) card: Card,
+    /// The language that the account has chosen, or an empty text. Absent unless all servers can store one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) language: Option<String>,
+    /// That of its browser, or an empty text. Absent while the chat does not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) browser_language: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) saved: Vec<Index>,
     /// Whether the account follows the thread of the request.

@@ -96,7 +96,7 @@ pub(crate) enum ImportItem {
     Team(String),
     /// The name of an emoji, and a file of [`EMOJI_UPLOADER`]. It is added once, so an admin can remove it.
     Emoji(String, Index),
-    /// A named group or the meeting service. It is added once, if the team lacks it.
+    /// A named group, the meeting service or the team's language. It is added once, if the team lacks it.
     Change(super::home::TeamChange),
     /// An account, and a timer of it. It is added once.
     Timer(String, super::timer::Timer),
@@ -121,9 +121,11 @@ impl ImportItem {
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
-    /// Whether it is a [late](ImportedPost::late) post, which needs version 0.8.
+    /// Whether it is a [late](ImportedPost::late) post or has a language, which need version 0.8.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
         matches!(self, Self::Post(post) if post.late)
+            || matches!(self, Self::Person(person) if !person.language.is_empty())
+            || matches!(self, Self::Change(change) if change.needs_rules_0_8())
     }
 
     /// Whether version 0.4 cannot read it.
@@ -210,6 +212,8 @@ pub(crate) struct ImportedPerson {
     pub(crate) exists: bool,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) display_name: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) language: String,
     pub(crate) role: Role,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) disabled: bool,

@@ -215,6 +215,8 @@ pub(crate) struct Mail {
     pub(crate) ms: u64,
     pub(crate) team: String,
     pub(crate) to: Email,
+    /// The tag of the language of its subject and body.
+    pub(crate) language: String,
     pub(crate) subject: String,
     pub(crate) body: String,
     pub(crate) stop_url: Option<String>,

@@ -38,6 +38,9 @@ pub(crate) struct Operation {
     /// The name of the team, for the login page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team: String,
+    /// The language of the team, for the page of an invitation.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) team_language: String,
     /// For the page: whether a password for a free name creates an account.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_registration_open: bool,

@@ -85,6 +85,9 @@ pub(crate) struct Notification {
     pub(crate) room_id: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) title: String,
+    /// The sender and the room, in the language of the account. Empty if the room is private.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) heading: String,
     /// The index of the message.
     pub(crate) index: Index,
     /// Its time, in milliseconds since 1970.

@@ -61,6 +61,18 @@ pub(crate) fn server<T: FromStr<Err = Fault>>(text: &str) -> Result<T, Fault> {
     if text.chars().all(is_plain) && !text.starts_with('.') { id(text) } else { text.parse() }
 }
 
+/// Whether `text` has letters whose reading depends on the language, so that no user name should be proposed for it. 山田 is Yamada in
+/// Japanese and Shantian in Chinese. The Arabic, Hebrew and Syriac scripts leave the vowels to the reader.
+pub(crate) fn has_uncertain_reading(text: &str) -> bool {
+    // The compatible form of a ligature, a radical or a variant is in one of these blocks.
+    text.nfkc().any(|letter| {
+        matches!(letter,
+            '\u{590}'..='\u{77f}' | '\u{860}'..='\u{8ff}' // Hebrew, Arabic, Syriac
+            | '\u{2e80}'..='\u{2fdf}' | '\u{3005}'..='\u{3007}' | '\u{3400}'..='\u{9fff}' // Han
+            | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')
+    })
+}
+
 /// A readable name for the first of `texts` that has letters or digits in any script.
 pub(crate) fn readable(texts: &[&str]) -> Name {
     let mut names = texts.iter().filter_map(|text| {
@@ -97,6 +109,17 @@ mod tests {
         assert_eq!(server("büro1"), Ok(stored));
         let stored: ClusterName = serde_json::from_str("\"My Team\"").unwrap();
         assert_eq!(id("My Team"), Ok(stored));
+    }
+
+    #[test]
+    fn the_reading_of_han_and_of_scripts_without_vowels_is_uncertain() {
+        for text in ["山田", "Taro 山田", "𠮷", "﨑", "々", "محمد", "ﻣ", "שרה"] {
+            assert!(has_uncertain_reading(text), "{text}");
+        }
+        for text in ["José", "Ольга", "Γιώργος", "김민수", "さくら", "अनिल", "Nguyễn"]
+        {
+            assert!(!has_uncertain_reading(text), "{text}");
+        }
     }
 
     #[test]

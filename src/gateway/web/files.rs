@@ -7,8 +7,7 @@ use std::path::Path;
 
 use rust_embed::Embed;
 
-/// Names a folder from which a debug build reads a page each time that it is opened, so that a change needs no compiler.
-const FOLDER_VARIABLE: &str = "ROUNDTABLE_PAGE_FOLDER";
+use crate::system::languages::{FOLDER_VARIABLE, LanguageFiles, edited_folder};
 
 /// The folders of `web/` that hold a page or the pages' translations. `build.rs` watches the same folders.
 const PAGES: [&str; 4] = ["certificate", "chat", "cluster", "languages"];
@@ -28,11 +27,6 @@ struct Chat;
 #[prefix = "cluster/"]
 struct Cluster;
 
-#[derive(Embed)]
-#[folder = "web/languages"]
-#[prefix = "languages/"]
-struct Languages;
-
 /// Contents by name, such as `chat/main.js`.
 pub(super) type Contents = BTreeMap<String, Cow<'static, [u8]>>;
 
@@ -43,8 +37,9 @@ pub(super) fn current() -> Contents {
 
 /// The files in the folder of [`FOLDER_VARIABLE`], if that is set and can be read.
 pub(super) fn edited() -> Option<Contents> {
-    let folder = std::env::var_os(FOLDER_VARIABLE).filter(|_| cfg!(debug_assertions))?;
-    from_folder(folder.as_ref()).inspect_err(|error| log::warn!("{FOLDER_VARIABLE}: {error}")).ok()
+    from_folder(&edited_folder()?)
+        .inspect_err(|error| log::warn!("{FOLDER_VARIABLE}: {error}"))
+        .ok()
 }
 
 fn compiled() -> Contents {
@@ -53,7 +48,7 @@ fn compiled() -> Contents {
         visible.filter_map(|name| Some((name.to_string(), Page::get(&name)?.data)))
     }
     let pages = files_of::<Certificate>().chain(files_of::<Chat>()).chain(files_of::<Cluster>());
-    pages.chain(files_of::<Languages>()).collect()
+    pages.chain(files_of::<LanguageFiles>()).collect()
 }
 
 /// `folder` is like `web/`, or like `web/chat/`. In the second case, the other pages are the compiled ones.

@@ -4,6 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use httparse::{EMPTY_HEADER, Error, Header, Status};
 
+use crate::domain::input::language::accepted;
+
 /// The maximum length of a request's head, in bytes. Browsers send about one kilobyte, and the cookies of all other programs in the domain.
 pub const HEAD_BYTES_MAX: usize = 32 * 1024;
 /// The maximum number of headers in a request. Browsers send about twenty.
@@ -86,6 +88,8 @@ pub(in crate::gateway) struct Head {
     pub(in crate::gateway) wants_web_socket: bool,
     /// Whether the client can read an answer in the format gzip.
     pub(in crate::gateway) accepts_gzip: bool,
+    /// The languages that the client reads, the most wanted one first.
+    pub(in crate::gateway) languages: Vec<String>,
     /// Whether the request has come over TLS. The receiver sets this.
     pub(in crate::gateway) is_encrypted: bool,
 }
@@ -195,6 +199,7 @@ impl Head {
             forwarded_for,
             wants_web_socket,
             accepts_gzip,
+            languages: accepted(headers.list("accept-language")),
             is_encrypted: false,
         })
     }

@@ -99,6 +99,7 @@ impl Archivist<'_> {
         self.0.people.account(id).map_or(stranger, |it| ArchivedPerson {
             id: id.into(),
             display_name: it.display_name.clone(),
+            language: it.language.clone(),
             role: it.role,
             restricted: it.is_restricted,
             disabled: it.is_disabled,

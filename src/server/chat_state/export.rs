@@ -73,6 +73,13 @@ impl Exporter<'_> {
         if !account.display_name.is_empty() {
             write(json!({ "display_name": account.display_name }));
         }
+        for (field, tag) in
+            [("language", &account.language), ("browser_language", &account.browser_language)]
+        {
+            if !tag.is_empty() {
+                write(json!({ field: tag }));
+            }
+        }
         self.0.marks.by_user().get(name).into_iter().for_each(|it| write(json!({ "rooms": it })));
         account.own_address().into_iter().for_each(|it| write(json!({ "mail": it })));
         self.0.pushes.of(name).for_each(|it| write(json!({ "push_service": it.to.service() })));

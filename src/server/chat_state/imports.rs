@@ -197,7 +197,15 @@ impl Imports {
         seq: Index,
     ) -> Noted {
         let ImportedPerson {
-            source, name, exists, display_name, role, disabled, unrestricted, ..
+            source,
+            name,
+            exists,
+            display_name,
+            language,
+            role,
+            disabled,
+            unrestricted,
+            ..
         } = person;
         if let Some((known, _)) = self.people.get(&source) {
             return if **known == *name { Ok(false) } else { Err(Denial::NameInUse) };
@@ -207,6 +215,9 @@ impl Imports {
             None if !exists && !editor.people.is_erasing(&name) => {
                 let mut account = Account::new(seq, role);
                 (account.is_disabled, account.display_name) = (disabled, display_name);
+                if editor.now.has_rules(V0_8) {
+                    account.language = language;
+                }
                 account.is_restricted =
                     role == Role::Guest && !unrestricted && editor.now.has_rules(V0_4);
                 editor.add_account(&name, account, "");
@@ -437,7 +448,11 @@ impl ReplicatedStorage {
         use ImportItem as I;
         let item = Some(item)
             .filter(|it| self.now.has_rules(V0_4) || !matches!(it, I::Outline(..) | I::Limit(..)))
-            .filter(|it| self.now.has_rules(V0_5) || !it.needs_migration());
+            .filter(|it| self.now.has_rules(V0_5) || !it.needs_migration())
+            .filter(|it| {
+                self.now.has_rules(V0_8)
+                    || !matches!(it, I::Change(change) if change.needs_rules_0_8())
+            });
         let Some(item) = item else { return Effect::Nothing };
         self.trail.advance(self.now);
         let mut imports = std::mem::take(&mut self.imports);

@@ -78,7 +78,11 @@ impl Overview<'_> {
             C::Timer(timer) => is_0_4 || is_0_6 || is_0_7 && timer.is_quoting(),
             C::Account(order) => account_uses(version, order),
             C::OutdatedAccount => false,
-            C::Team(change) => is_0_4 || is_0_6 && matches!(change, TeamChange::Command { .. }),
+            C::Team(change) => {
+                is_0_4
+                    || is_0_6 && matches!(change, TeamChange::Command { .. })
+                    || is_0_8 && change.needs_rules_0_8()
+            }
             C::FileSynced(synced) => is_0_4 && synced.in_bucket,
             C::Site(site) => {
                 is_0_4
@@ -91,7 +95,8 @@ impl Overview<'_> {
             C::Login(LoginEntry::Settle { .. }) => is_0_4 || is_0_8,
             C::Topic(_) => (is_0_4 || is_0_8) && KeyedId::parse(&entry.message_id).is_some(),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
-            C::Pin(_) | C::Mark(_) | C::Profile(_) | C::Rules(_) => is_0_4,
+            C::Profile(change) => is_0_4 || is_0_8 && change.chooses_language(),
+            C::Pin(_) | C::Mark(_) | C::Rules(_) => is_0_4,
             C::Audit(_) | C::Enrol(_) | C::Settings(_) => is_0_4,
             C::Delete(_) | C::React(_) | C::Forget(_) | C::Erase(_) => is_keyed,
             C::EraseReactions(erase) => is_keyed || is_0_7 && erase.emoji.is_some(),

@@ -361,6 +361,7 @@ impl Engine for LogEngine {
         status.operation.data_version = status.operation.version.is_some().then(|| reader.into());
         status.operation.clock_jump = self.clock_jump(core);
         status.operation.team = self.storage.people.team_name().into();
+        status.operation.team_language = self.storage.people.team_language().into();
         status.operation.unreadable_entries = self.storage.unreadable_entries;
         status.logins = Some(self.logins.status());
         status.sign_on = self.services.sign_on.status(core);

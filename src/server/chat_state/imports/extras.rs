@@ -1,4 +1,4 @@
-//! Imports groups, the meeting service and timers. Each has a key, so that a repeated import brings back nothing that has ended here.
+//! Imports groups, the meeting service, the team's language and timers. Each has a key, so that a repeated import brings back nothing that has ended here.
 
 use super::Imports;
 use crate::domain::content::home::TeamChange;
@@ -15,6 +15,13 @@ impl Imports {
                 if self.extras.insert(url.clone()) && people.meeting().is_empty() =>
             {
                 people.set_meeting(url);
+                true
+            }
+            TeamChange::Language { language }
+                if self.extras.insert(format!("language {language}"))
+                    && people.team_language().is_empty() =>
+            {
+                people.set_team_language(language);
                 true
             }
             _ => false,

@@ -73,6 +73,12 @@ pub struct Account {
     /// How its owner is shown; empty for the user name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) display_name: String,
+    /// The tag of the language that its owner has chosen, or an empty text.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) language: String,
+    /// The same for the language that its owner's last browser prefers.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) browser_language: String,
     #[serde(default, skip_serializing_if = "Keys::is_empty")]
     pub(crate) keys: Keys,
     /// Its subject at the identity provider. Then it has no password.
@@ -174,6 +180,8 @@ impl Account {
             tokens,
             card: None,
             display_name: String::new(),
+            language: String::new(),
+            browser_language: String::new(),
             keys: Keys::default(),
             linked: None,
             factor: None,

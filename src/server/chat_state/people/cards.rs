@@ -75,6 +75,12 @@ impl PeopleEditor<'_> {
             }
             self.files.remove(old.photo);
         }
+        let has_new_language = self
+            .people
+            .accounts
+            .get_mut(user)
+            .ok_or(Denial::NoAccount)?
+            .change_languages(&change, self.now);
         let card = Card {
             photo,
             status: change.status.unwrap_or(old.status),
@@ -82,7 +88,8 @@ impl PeopleEditor<'_> {
             quiet_hours: change.quiet_hours.or(old.quiet_hours).filter(|it| it.from != it.to),
         };
         let known = &mut self.people.accounts.get_mut(user).ok_or(Denial::NoAccount)?.card;
-        Ok(std::mem::replace(known, (card != Card::default()).then(|| card.into())) != *known)
+        Ok(std::mem::replace(known, (card != Card::default()).then(|| card.into())) != *known
+            || has_new_language)
     }
 }
 

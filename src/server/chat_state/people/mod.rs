@@ -16,6 +16,7 @@ pub(super) mod former;
 pub(crate) mod groups;
 mod identity;
 mod keys;
+pub(super) mod languages;
 mod mentions;
 pub(super) mod organisation;
 mod renaming;

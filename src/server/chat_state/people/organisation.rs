@@ -1,4 +1,4 @@
-//! TEAM: the name, emoji, groups and meeting service of the team, and the invitations with which many people make their own accounts.
+//! TEAM: the name, language, emoji, groups and meeting service of the team, and the invitations with which many people make their own accounts.
 //!
 //! A use is counted when the login is applied. So of two people who take the last one at two servers, one is refused.
 
@@ -12,7 +12,7 @@ use crate::domain::content::Role;
 use crate::domain::content::bots::BotCommands;
 use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::domain::{Message, TokenId};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
 /// The most invitations that are open at once.
@@ -28,6 +28,8 @@ pub(crate) struct Team {
     pub(super) groups: Groups,
     #[serde(skip_serializing_if = "String::is_empty")]
     meeting: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    language: String,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) commands: BotCommands,
 }
@@ -44,6 +46,15 @@ impl People {
 
     pub(crate) fn set_meeting(&mut self, url: String) {
         self.team.meeting = url;
+    }
+
+    /// The tag of the team's language; empty if it has none.
+    pub(crate) fn team_language(&self) -> &str {
+        &self.team.language
+    }
+
+    pub(crate) fn set_team_language(&mut self, tag: String) {
+        self.team.language = tag;
     }
 
     /// Ends the invitations that `user` has made, unless it could make them now.
@@ -82,7 +93,9 @@ impl People {
 impl PeopleEditor<'_> {
     /// Applies a TEAM of the session `id`.
     pub(crate) fn change_team(&mut self, entry: &Message, change: TeamChange, id: &str) -> Noted {
-        if change.needs_migration() && !self.now.has_rules(V0_5) {
+        if change.needs_migration() && !self.now.has_rules(V0_5)
+            || change.needs_rules_0_8() && !self.now.has_rules(V0_8)
+        {
             return Ok(false);
         }
         self.people.must_be(Role::Admin, id)?;
@@ -118,6 +131,10 @@ impl PeopleEditor<'_> {
                 };
                 self.people.set_meeting(url);
                 act
+            }
+            TeamChange::Language { language } => {
+                self.people.set_team_language(language);
+                "changed the team's language".into()
             }
             TeamChange::Command { name, command } => {
                 let bot = command.bot.clone();

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::{Pushes, Subscribed};
-use crate::domain::content::quotation::is_bare_forward;
+use crate::domain::content::quotation::{FORWARDED, is_bare_forward};
 use crate::domain::content::{Notification, Notify, Reason};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
@@ -16,9 +16,12 @@ use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::{MessageStore, Read, Seek, WhichRooms};
+use crate::system::languages::{Language, isolated};
 
 /// The most bytes of a text. JSON can make six of each, and a push takes 3,993.
 const TEXT_BYTES_MAX: usize = 400;
+/// The most bytes of each of the two names in a heading, for the same reason.
+const NAME_BYTES_MAX: usize = 100;
 /// The most replies that are skipped to find the last message of a room, because the node is locked meanwhile.
 const SKIPPED_MAX: usize = 100;
 
@@ -26,6 +29,34 @@ fn beginning_of(text: &str) -> String {
     let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
     shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
     shown
+}
+
+fn heading_of(told: &Notification, language: &Language) -> String {
+    let short = |name: &str| {
+        let ellipsis = if name.len() > NAME_BYTES_MAX { "…" } else { "" };
+        [&name[..name.floor_char_boundary(NAME_BYTES_MAX)], ellipsis].concat()
+    };
+    let room =
+        format!("#{}", short(if told.title.is_empty() { &told.room_id } else { &told.title }));
+    let sender = isolated(&short(&told.by));
+    language.translate("{{sender}} in {{room}}", &[("sender", &sender), ("room", &room)])
+}
+
+impl Notification {
+    /// Adds the heading, and translates the text if it is one that clients write in English for their users.
+    pub(crate) fn translate(&mut self, language: &Language) {
+        if !self.is_private {
+            self.heading = heading_of(self, language);
+        }
+        let call = self.text.strip_prefix("Join the call: ");
+        if let Some(link) = call.filter(|link| link.starts_with("http") && !link.contains(' ')) {
+            // A mail program would take the marks of direction for a part of the link.
+            let text = language.translate("Join the call: {{link}}", &[("link", link)]);
+            self.text = text.replace(&isolated(link), link);
+        } else if self.text == FORWARDED {
+            self.text = language.translate("(forwarded message)", &[]);
+        }
+    }
 }
 
 impl<'a> Overview<'a> {
@@ -63,11 +94,15 @@ impl<'a> Overview<'a> {
                 && let Some(msg) = self.0.messages.message(room_id, index)?
                 && msg.timestamp >= Some(oldest_ms)
             {
+                let language = self.0.people.language_for(user);
                 let mut told = self.notification(&msg, index, personal.contains_key(room_id));
+                told.translate(&language);
                 if is_bare_forward(msg.content.text())
-                    && let Some(quoted) = Quotations(self.0).summary_for(user, &msg)?
+                    && let Some(quoted) = Quotations(self.0).summary_for(user, &msg, &language)?
                 {
-                    told.text = beginning_of(&format!("Forwarded: {quoted}"));
+                    told.text = beginning_of(
+                        &language.translate("Forwarded: {{quotation}}", &[("quotation", &quoted)]),
+                    );
                 }
                 return Ok(Some(told));
             }
@@ -145,6 +180,7 @@ impl<'a> Overview<'a> {
         Notification {
             room_id: msg.room_id.clone(),
             title: self.0.rooms.about(&msg.room_id).title.clone(),
+            heading: String::new(),
             index,
             ms: msg.timestamp.unwrap_or_default(),
             by: name.filter(|name| !name.is_empty()).unwrap_or(&msg.sender_id).clone(),

@@ -210,7 +210,8 @@ impl SiteEntry {
         }
     }
 
-    /// Whether the first site resumes after a restore, or a [member's leaving may cross a room's closing](leaving).
+    /// Whether the first site resumes after a restore, a [member's leaving may cross a room's closing](leaving), or an account
+    /// arrives that has chosen a language.
     pub(super) fn needs_rules_0_8(&self, sites: &Sites) -> bool {
         match &self.change {
             Change::Turn(Turn::Resume(_)) => {
@@ -219,6 +220,9 @@ impl SiteEntry {
             }
             Change::Request(request) => super::Change::of(&request.entry).makes_private(),
             Change::Record(_, record) => record.value.has_fields_0_8(),
+            Change::Parcel(parcel) => {
+                parcel.logins.as_ref().is_some_and(|account| !account.language.is_empty())
+            }
             _ => false,
         }
     }

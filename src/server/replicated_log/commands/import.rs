@@ -17,6 +17,7 @@ use crate::domain::content::home::TEAM_BYTES_MAX;
 use crate::domain::content::import::{Fact, FoundPost, Import, ImportItem, Readers, Survey};
 use crate::domain::emoji::own_name;
 use crate::domain::ids::partners;
+use crate::domain::input::language::check_tag;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
@@ -214,7 +215,9 @@ fn is_valid(item: &ImportItem) -> bool {
     };
     match item {
         ImportItem::Person(it) => {
-            is_source(&it.source) && it.display_name.len() <= Profile::TEXT_BYTES_MAX
+            is_source(&it.source)
+                && it.display_name.len() <= Profile::TEXT_BYTES_MAX
+                && check_tag(&it.language).is_ok()
         }
         ImportItem::Room(it) => is_source(&it.source),
         ImportItem::File(..) | ImportItem::Outline(..) | ImportItem::Limit(..) => true,

@@ -1,4 +1,4 @@
-//! TEAM: an admin names the team, or manages its emoji, groups, meeting service, slash commands and invitations for many. Whether it is one is decided when the entry is applied.
+//! TEAM: an admin names the team, or manages its language, emoji, groups, meeting service, slash commands and invitations for many. Whether it is one is decided when the entry is applied.
 
 use super::person::one_line;
 use super::{
@@ -11,7 +11,7 @@ use crate::domain::content::home::{TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::login::Passwords;
 use crate::domain::emoji::own_name;
 use crate::domain::ids::Name;
-use crate::domain::input::{address::meeting_url, keyword};
+use crate::domain::input::{address::meeting_url, keyword, language::check_tag};
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Kind, RefusedRequest, RequestError, Token, TokenId};
@@ -78,6 +78,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
     }
+    if change.needs_rules_0_8() {
+        engine.must_take_languages(msg)?;
+    }
     if change.needs_migration() && !engine.storage.now.has_rules(V0_5) {
         must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
@@ -94,7 +97,7 @@ fn command_name(typed: &str) -> Result<String, &'static str> {
     is_valid.then_some(name).ok_or("a command has a name like a user name, such as deploy")
 }
 
-/// A group or a meeting service as it is stored, or what is wrong with it.
+/// A group, a meeting service or a language as it is stored, or what is wrong with it.
 pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
     Ok(match change {
         TeamChange::Group { members, .. } if members.len() > GROUP_MEMBERS_MAX => {
@@ -113,6 +116,10 @@ pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
         TeamChange::Meeting { url } => TeamChange::Meeting {
             url: meeting_url(&url).map_err(|it| format!("the meeting service {it}"))?,
         },
+        TeamChange::Language { language } => {
+            check_tag(&language)?;
+            TeamChange::Language { language }
+        }
         change => change,
     })
 }
@@ -120,7 +127,8 @@ pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if let Change::Team(change) = done.entry.change()
         && done.applied == Effect::Noted
-        && (change.is_for_all() || matches!(change, TeamChange::Command { .. }))
+        && (change.is_for_all()
+            || matches!(change, TeamChange::Language { .. } | TeamChange::Command { .. }))
     {
         engine.listeners.ask_all_again(core, Kind::Home, done.step);
     }

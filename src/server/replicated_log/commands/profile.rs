@@ -1,13 +1,17 @@
-//! PROFILE: an account sets its status, its photo or its quiet times. Others learn of it with its [presence](super::queries::hints).
+//! PROFILE: an account sets its status, its photo, its quiet times or its language. Others learn of all but the language with its [presence](super::queries::hints).
 
 use super::person::one_line;
 use super::{
-    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, files, must_have_account,
+    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, files, must_all_run,
+    must_have_account,
 };
 use crate::domain::content::home::CardChange;
+use crate::domain::input::language::check_tag;
 use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Kind, Message};
+use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::chat_state::people::cards::zone_named;
+use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::core::{Request, not_ready};
 
 /// The longest status, in bytes.
@@ -15,6 +19,21 @@ const STATUS_BYTES_MAX: usize = 200;
 const DAY_MINUTES: u16 = 24 * 60;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+impl LogEngine {
+    /// Whether all servers can store a language.
+    pub(crate) fn takes_languages(&self) -> bool {
+        self.storage.now.has_rules(V0_8) || self.log.member_before(RULES_0_8_SINCE).is_none()
+    }
+
+    /// Refuses `msg`, which sets a language, unless all servers can store that.
+    pub(super) fn must_take_languages(&self, msg: &Message) -> Result<(), RefusedRequest> {
+        if self.takes_languages() {
+            return Ok(());
+        }
+        must_all_run(RULES_0_8_SINCE, &self.storage, &self.log, msg)
+    }
+}
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let msg = request.msg;
@@ -30,6 +49,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             let reason = "quiet hours need minutes below 1440, and a zone such as Europe/Berlin";
             return Err(invalid(msg, reason).into());
         }
+    }
+    for tag in change.language.iter().chain(&change.browser_language) {
+        check_tag(tag).map_err(|reason| invalid(msg, &reason))?;
+    }
+    if change.chooses_language() {
+        engine.must_take_languages(msg)?;
     }
     let upload = change.photo.and_then(|number| {
         engine.storage.files.upload_of(&engine.storage.people, request.user, number)

@@ -10,6 +10,7 @@ use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
@@ -18,17 +19,21 @@ use crate::server::replicated_log::notices::send_messages;
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 20;
 
-/// A guest without an account is told only the name and the emoji of the team.
+/// A guest without an account is told only the name, the language and the emoji of the team.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     let (HomeRequest { thread, link, emoji }, storage) = (parse(msg)?, &engine.storage);
     let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
+    home.team_language = storage.people.team_language().into();
     home.has_quotations = engine.takes_quotations();
     if emoji {
         home.emoji = storage.files.emoji().map(|(name, file)| (name.clone(), file)).collect();
     }
     if let Some(account) = storage.account(user).filter(|_| storage.is_logged_in(session, user)) {
         home.card = account.card.as_deref().map_or_else(Card::default, Card::clone);
+        home.language = engine.takes_languages().then(|| account.language.clone());
+        home.browser_language =
+            storage.now.has_rules(V0_8).then(|| account.browser_language.clone());
         home.groups = storage.rights().known_groups(user);
         home.meeting = storage.people.meeting().into();
         home.commands.clone_from(storage.people.commands());

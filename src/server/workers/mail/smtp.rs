@@ -122,6 +122,7 @@ fn message_of(settings: &MailSettings, mail: &Mail) -> Result<Message, Box<dyn s
         .to(Mailbox::new(None, mail.to.as_str().parse()?))
         .subject(literal(&mail.subject))
         .raw_header(header("Auto-Submitted", "auto-generated"))
+        .raw_header(header("Content-Language", &mail.language))
         .raw_header(header("MIME-Version", "1.0"))
         .header(ContentType::TEXT_PLAIN)
         .header(ContentTransferEncoding::QuotedPrintable);

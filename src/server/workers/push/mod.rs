@@ -151,14 +151,16 @@ impl Pusher {
                 leader.services.push.tests.insert(id);
                 continue;
             };
+            let language = leader.state.people.language_for(&device.user);
             let test = Notification {
                 // No room has this id, so it replaces only an earlier test.
                 room_id: "!test".into(),
                 title: String::new(),
+                heading: String::new(),
                 index: leader.state.applied(),
                 ms: leader.now_ms,
                 by: "Roundtable".into(),
-                text: "Notifications reach this device.".into(),
+                text: language.translate("Notifications reach this device.", &[]),
                 is_private: true,
                 is_urgent: true,
             };

@@ -6,13 +6,16 @@ use crate::domain::content::bots::Delivery;
 use crate::domain::provider::Subject;
 use crate::domain::{Index, Token};
 use crate::server::chat_state::Now;
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_8};
 
 impl Account {
     /// Takes the logins that it had at its `former` home, by the entry that is being applied.
     pub(crate) fn take_logins(&mut self, mut former: Self, now: Now) {
         if let Some(mailbox) = &mut former.mail {
             mailbox.drop_later_fields(now);
+        }
+        if !now.has_rules(V0_8) {
+            (former.language, former.browser_language) = Default::default();
         }
         let Self { since, role, is_restricted, is_disabled, card, display_name, .. } = self.clone();
         let keys = former.keys.without_indexes();

@@ -7,6 +7,7 @@ use super::claims::{GOOGLE, Purpose, texts};
 use super::quoted;
 use crate::domain::content::Profile;
 use crate::domain::ids::Name;
+use crate::domain::input::name::has_uncertain_reading;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Subject, is_same_group};
 use crate::domain::visible::visible;
 
@@ -23,8 +24,8 @@ pub(super) fn identity_in(
     let id = claims["sub"].as_str().filter(|it| (1..=SUBJECT_BYTES_MAX).contains(&it.len()));
     let id = id.ok_or("the token has no valid claim sub")?;
     let name = match purpose {
-        Purpose::Login(_) => name_in(claims),
-        _ => name_in(claims).or_else(|| name_of_program(claims, id)),
+        Purpose::Login(_) => name_in(claims, true),
+        _ => name_in(claims, false).or_else(|| name_of_program(claims, id)),
     };
     check_allowed(settings, claims).map_err(|reason| {
         let who = quoted(name.as_deref().unwrap_or(id));
@@ -132,9 +133,11 @@ fn readable(text: &str) -> Option<Name> {
     (!is_id && latin.contains(|c: char| c.is_ascii_alphabetic())).then(|| Name::resembling(&latin))
 }
 
-fn name_in(claims: &Value) -> Option<Name> {
+/// `can_ask` says that a person is there to choose a name.
+fn name_in(claims: &Value, can_ask: bool) -> Option<Name> {
     let sources = ["preferred_username", "email", "name", "username", "upn", "nickname"];
-    sources.iter().find_map(|claim| readable(claims[claim].as_str()?))
+    let texts = sources.iter().filter_map(|claim| claims[claim].as_str()?.split('@').next());
+    texts.filter(|text| !(can_ask && has_uncertain_reading(text))).find_map(readable)
 }
 
 /// The name of a program that acts for itself, and so is its token's `subject` (RFC 9068, 2.2). Entra has its object id there.
@@ -223,7 +226,17 @@ mod tests {
             (json!({ "preferred_username": "", "name": "李雷" }), "li-lei", "李雷"),
             (json!({ "email": "bob@example.org", "name": "a\u{1b}[2J" }), "bob", ""),
         ] {
-            assert_eq!((&*name_in(&claims).unwrap(), &*display_name_in(&claims)), (name, shown));
+            assert_eq!(
+                (&*name_in(&claims, false).unwrap(), &*display_name_in(&claims)),
+                (name, shown)
+            );
         }
+    }
+
+    #[test]
+    fn a_person_gets_no_name_from_letters_with_an_uncertain_reading() {
+        assert_eq!(name_in(&json!({ "name": "山田" }), true), None);
+        let claims = json!({ "preferred_username": "山田", "email": "yamada@例え.jp" });
+        assert_eq!(name_in(&claims, true).as_deref(), Some("yamada"));
     }
 }
