@@ -10,7 +10,13 @@ from pathlib import Path
 
 from tests.browser.tour import USERS_WORDS, Tour
 from tests.harness.browser import IS_CHROMIUM, PASSWORD, Case
-from tests.harness.languages import MADE_UP, MADE_UP_RIGHT_TO_LEFT, Language, preferring, serve_made_up_languages
+from tests.harness.languages import (
+    MADE_UP,
+    MADE_UP_RIGHT_TO_LEFT,
+    Language,
+    preferring,
+    serve_made_up_languages,
+)
 from tests.harness.servers import ROOT, Client
 
 SIZES = {"desktop": (1440, 900), "phone": (390, 844)}

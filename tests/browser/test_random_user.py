@@ -22,7 +22,12 @@ from tests.harness.browser import (
     UP,
     Case,
 )
-from tests.harness.languages import MADE_UP, Language, preferring, serve_made_up_languages
+from tests.harness.languages import (
+    MADE_UP,
+    Language,
+    preferring,
+    serve_made_up_languages,
+)
 from tests.harness.servers import Client, until
 
 STEPS = 24
