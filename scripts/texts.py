@@ -110,12 +110,21 @@ def texts_of_server(path: Path) -> Iterator[Text]:
         yield Text(unquoted(other), unquoted(other), unquoted(one))
 
 
+def texts_of_refusals(path: Path) -> Iterator[Text]:
+    """The sentences in the macros of src/domain/refusal_text.rs. The page shows an English refusal as it arrives, so it needs no singular."""
+    source = SCRIPT_COMMENT.sub("", path.read_text().split("#[cfg(test)]\nmod tests {")[0])
+    for literal in re.findall(rf"\b(?:text|sentence)!\(\s*({LITERAL})", source):
+        key = re.sub(r"\{(\w+)(:\?)?\}", lambda found: ('"{{%s}}"' if found[2] else "{{%s}}") % found[1], unquoted(literal))
+        yield Text(key, key, key if "{{count}}" in key else None)
+
+
 def texts_of_code() -> dict[Text, list[Path]]:
     """Each text, with the files that use it."""
     page = ROOT / "web/chat"
     sources = [(page / "index.html", texts_of_html(page / "index.html"))]
     sources += [(path, list(texts_of_script(path))) for path in sorted(page.rglob("*.js"))]
     sources += [(path, list(texts_of_server(path))) for path in [ROOT / "web/certificate/index.html", *sorted((ROOT / "src").rglob("*.rs"))]]
+    sources += [(path, list(texts_of_refusals(path))) for path in sorted((ROOT / "src").rglob("*.rs"))]
     places: dict[Text, list[Path]] = {}
     for path, texts in sources:
         for text in dict.fromkeys(texts):

@@ -38,6 +38,7 @@ pub(crate) mod provider;
 pub mod raft_content;
 
 pub(crate) mod refusal;
+pub(crate) mod refusal_text;
 pub(crate) mod request_checks;
 pub mod request_error;
 pub mod secret;

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::ids::Name;
+use crate::domain::refusal_text::RefusalText;
 
 /// The checked values of the flags `--oidc-…`.
 #[derive(Clone, Default)]
@@ -58,11 +59,13 @@ pub(crate) struct Rejection {
     pub(crate) found: String,
     /// The parts of the reason that only an operator can act on.
     pub(crate) advice: &'static [&'static str],
+    /// What the chat page translates, unless the fault is for an operator to mend.
+    pub(crate) text: Option<Box<RefusalText>>,
 }
 
 impl<T: Into<String>> From<T> for Rejection {
     fn from(reason: T) -> Self {
-        Self { reason: reason.into(), found: String::new(), advice: &[] }
+        Self { reason: reason.into(), found: String::new(), advice: &[], text: None }
     }
 }
 

@@ -8,7 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::content::ErrorContent;
-use super::request_error::rooms_reached;
+use super::refusal_text::{RefusalText, rooms_reached};
 use super::{Kind, Message, RequestError};
 
 /// What has led to a refusal, or what a server waits for, where the code alone does not say what to do next.
@@ -89,6 +89,8 @@ pub(crate) struct RefusedRequest {
     pub(crate) site_url: Option<Box<str>>,
     /// The reason without its advice for operators, if it has any.
     pub(crate) plain_reason: Option<Box<str>>,
+    /// What the chat page translates.
+    pub(crate) text: Option<Box<RefusalText>>,
 }
 
 impl RequestError {
@@ -96,10 +98,16 @@ impl RequestError {
     pub(crate) fn because(self, cause: Cause) -> RefusedRequest {
         let plain_reason = match &self {
             Self::LimitReached { reason, .. } => Some(reason.as_str().into()),
-            Self::TooManyRooms { rooms, .. } => Some(rooms_reached(*rooms).into()),
+            Self::TooManyRooms { rooms, .. } => Some(rooms_reached(*rooms).to_string().into()),
             _ => None,
         };
-        RefusedRequest { error: self, cause, site_url: None, plain_reason }
+        let text = cause.text().or_else(|| self.text()).map(Box::new);
+        RefusedRequest { error: self, cause, site_url: None, plain_reason, text }
+    }
+
+    /// This error as a refusal, for which the chat page translates `text`.
+    pub(crate) fn saying(self, text: RefusalText) -> RefusedRequest {
+        RefusedRequest::from(self).saying(text)
     }
 
     /// This error as a refusal. `advice` has the parts of the reason that only an operator can act on, such as the name of a flag.
@@ -129,11 +137,19 @@ impl fmt::Display for RefusedRequest {
 }
 
 impl RefusedRequest {
+    /// This refusal with another text for the chat page, and the same reason. `text` must reveal nothing that the reason does not.
+    pub(crate) fn saying(self, text: RefusalText) -> Self {
+        Self { text: Some(text.into()), ..self }
+    }
+
     /// `LIMIT_REACHED` for the request `message_id`. An operator can raise the limit with `setting`.
-    pub(crate) fn limit(message_id: &str, plain_reason: String, setting: &str) -> Self {
-        let reason = format!("{plain_reason} ({setting})");
-        let error = RequestError::LimitReached { message_id: message_id.into(), reason };
-        Self { plain_reason: Some(plain_reason.into()), ..error.into() }
+    pub(crate) fn limit(message_id: &str, text: RefusalText, setting: &str) -> Self {
+        let plain_reason = Some(text.to_string().into());
+        let refusal = text.refusal(|reason| RequestError::LimitReached {
+            message_id: message_id.into(),
+            reason: format!("{reason} ({setting})"),
+        });
+        Self { plain_reason, ..refusal }
     }
 
     /// The ERROR message, with this `code` and `reason`.
@@ -149,6 +165,7 @@ impl RefusedRequest {
             cause: Some(self.cause),
             site_url: self.site_url.clone(),
             plain_reason: self.plain_reason.clone(),
+            text: self.text.clone(),
         };
         Message::of(Kind::Error, sender_id).with_id(self.error.message_id()).with_content(&reply)
     }
@@ -171,6 +188,9 @@ pub(crate) struct ErrorReply {
     /// The reason for a user who is no operator, if that differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     plain_reason: Option<Box<str>>,
+    /// The reason in a form that can be translated, if a person can meet this refusal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) text: Option<Box<RefusalText>>,
 }
 
 impl ErrorReply {
@@ -185,6 +205,7 @@ impl ErrorReply {
             cause,
             site_url: None,
             plain_reason: None,
+            text: None,
         }
     }
 
@@ -205,6 +226,7 @@ mod tests {
 
     use super::*;
     use crate::domain::content::OUTDATED;
+    use crate::domain::refusal_text::text;
 
     fn cause_of(content: serde_json::Value) -> Cause {
         serde_json::from_value::<ErrorReply>(content).unwrap().cause()
@@ -226,7 +248,11 @@ mod tests {
             let reply: ErrorReply = message.content.parse().unwrap();
             (reply.reason, reply.plain_reason.map(String::from))
         };
-        let limit = RefusedRequest::limit("m1", "there are 2 accounts".into(), "--accounts-max");
+        let limit = RefusedRequest::limit(
+            "m1",
+            text!("there are {count} accounts", count = 2),
+            "--accounts-max",
+        );
         let whole = "there are 2 accounts (--accounts-max); ask the operator to raise the limit";
         assert_eq!(reasons(limit), (whole.into(), Some("there are 2 accounts".into())));
 

@@ -4,6 +4,7 @@ use strum::{EnumCount, IntoStaticStr};
 
 use super::message::{Kind, Message, MessageType};
 use super::refusal::RefusedRequest;
+use super::refusal_text::rooms_reached;
 
 /// Why a request was refused. Each variant has its own `content.code` and its own remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, EnumCount, IntoStaticStr)]
@@ -94,7 +95,7 @@ pub enum RequestError {
     #[error("a HEARTBEAT was not answered in time; answer it to stay connected")]
     ClientTimeout,
     /// `NAME_IN_USE`: choose another user name. The connection is closed.
-    #[error("the name {name:?} is in use on {node}; choose another")]
+    #[error("{}", self.text().unwrap_or_default())]
     NameInUse {
         /// The id of the request.
         message_id: String,
@@ -110,7 +111,7 @@ pub enum RequestError {
         node: String,
     },
     /// `NOT_A_MEMBER`: join the room first.
-    #[error("not a member of {room_id:?}; join it first")]
+    #[error("{}", self.text().unwrap_or_default())]
     NotAMember {
         /// The id of the request.
         message_id: String,
@@ -139,7 +140,7 @@ pub enum RequestError {
         reason: String,
     },
     /// `BANNED`: ask a moderator of the room.
-    #[error("you are banned from {room_id:?}")]
+    #[error("{}", self.text().unwrap_or_default())]
     Banned {
         /// The id of the request.
         message_id: String,
@@ -147,7 +148,7 @@ pub enum RequestError {
         room_id: String,
     },
     /// `INVITE_NEEDED`: ask a moderator of the room.
-    #[error("only invited users may join {room_id:?}")]
+    #[error("{}", self.text().unwrap_or_default())]
     InviteNeeded {
         /// The id of the request.
         message_id: String,
@@ -155,7 +156,7 @@ pub enum RequestError {
         room_id: String,
     },
     /// `ROOM_KEY_NEEDED`: join again with the key of the room.
-    #[error("{room_id:?} needs a key, and yours is missing or wrong")]
+    #[error("{}", self.text().unwrap_or_default())]
     RoomKeyNeeded {
         /// The id of the request.
         message_id: String,
@@ -163,7 +164,7 @@ pub enum RequestError {
         room_id: String,
     },
     /// `ROOM_FULL`: join when somebody has left.
-    #[error("{room_id:?} is full")]
+    #[error("{}", self.text().unwrap_or_default())]
     RoomFull {
         /// The id of the request.
         message_id: String,
@@ -226,13 +227,13 @@ pub enum RequestError {
     },
     /// `SESSION_EXPIRED`: no server remembers this session's messages, so a duplicate would not be noticed; start a new session. The
     /// connection is closed.
-    #[error("this session has expired; start a new one")]
+    #[error("{}", self.text().unwrap_or_default())]
     SessionExpired {
         /// The id of the request.
         message_id: String,
     },
     /// `PASSWORD_NEEDED`: log in with a password. The connection is closed.
-    #[error("the name {name:?} needs a password here; give it, or choose another name")]
+    #[error("{}", self.text().unwrap_or_default())]
     PasswordNeeded {
         /// The id of the request.
         message_id: String,
@@ -240,13 +241,13 @@ pub enum RequestError {
         name: String,
     },
     /// `WRONG_PASSWORD`: the user name or the password is wrong. The connection is closed.
-    #[error("the user name or the password is wrong")]
+    #[error("{}", self.text().unwrap_or_default())]
     WrongPassword {
         /// The id of the request.
         message_id: String,
     },
     /// `CHOOSE_PASSWORD`: the invitation is valid; send it again with a new password. The connection is closed.
-    #[error("this invitation is valid; choose a password to use from now on")]
+    #[error("{}", self.text().unwrap_or_default())]
     ChoosePassword {
         /// The id of the request.
         message_id: String,
@@ -316,7 +317,7 @@ pub enum RequestError {
         reason: String,
     },
     /// `SERVER_STOPPING`: connect to another server. The connection is closed.
-    #[error("this server is stopping; connect to another")]
+    #[error("{}", self.text().unwrap_or_default())]
     ServerStopping,
     /// `WRONG_CLUSTER`: the peer belongs to another cluster, or has another design or election. The connection is closed.
     #[error("{reason}")]
@@ -351,11 +352,6 @@ pub enum RequestError {
         /// What it once had and now lacks.
         reason: String,
     },
-}
-
-/// The beginning of the text of [`RequestError::TooManyRooms`].
-pub(super) fn rooms_reached(rooms: usize) -> String {
-    format!("the limit of {rooms} rooms is reached")
 }
 
 /// The text of [`RequestError::JoinFirst`].

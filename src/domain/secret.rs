@@ -12,6 +12,7 @@
 
 use std::fmt;
 
+use crate::domain::refusal_text::{RefusalText, text};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization as _;
@@ -59,8 +60,13 @@ const PASSWORD_CHARS_MIN: usize = 8;
 
 /// Says why nobody may choose this password; `None` if it is allowed.
 pub fn password_fault(password: &str) -> Option<String> {
+    password_refusal(password).map(|text| text.to_string())
+}
+
+/// The same, in a form that the chat page translates.
+pub(crate) fn password_refusal(password: &str) -> Option<RefusalText> {
     is_short(&stored_password(password))
-        .then(|| format!("a password has at least {PASSWORD_CHARS_MIN} characters"))
+        .then(|| text!("a password has at least {count} characters", count = PASSWORD_CHARS_MIN))
 }
 
 fn is_short(password: &str) -> bool {

@@ -18,6 +18,7 @@ use super::phrase::{Phrase, joined};
 use super::words::{Word, words};
 use crate::domain::content::resolve::Sought;
 use crate::domain::ids::{Name, conversation};
+use crate::domain::refusal_text::{RefusalText, sentence, text};
 use crate::domain::{ChatText, Message};
 
 /// The longest query, in characters.
@@ -49,19 +50,34 @@ pub(crate) enum Reading {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum QueryFault {
     /// It has too many characters.
-    #[error("the query has more than {CHARS_MAX} characters; shorten it")]
+    #[error("{}", self.text().unwrap_or_default())]
     TooLong,
     /// It has too many words.
-    #[error(
-        "the query has more than {WORDS_MAX} words (each Chinese or Japanese character is one); shorten it"
-    )]
+    #[error("{}", self.text().unwrap_or_default())]
     TooManyWords,
     /// No time zone has this offset.
     #[error("utc_offset_min must be between -{OFFSET_MIN_MAX} and {OFFSET_MIN_MAX}")]
     NoTimeZone,
     /// A filter has a value that it cannot take.
-    #[error("{0}; to look for these words, put them in quotes")]
+    #[error("{0}")]
     Filter(&'static str),
+}
+
+impl QueryFault {
+    /// What the chat page translates. Only a program meets a fault without a text.
+    pub(crate) fn text(&self) -> Option<RefusalText> {
+        Some(match self {
+            Self::TooLong => {
+                text!("the query has more than {count} characters; shorten it", count = CHARS_MAX)
+            }
+            Self::TooManyWords => text!(
+                "the query has more than {count} words (each Chinese or Japanese character is one); shorten it",
+                count = WORDS_MAX
+            ),
+            Self::Filter(sentence) => RefusalText::fixed(sentence),
+            Self::NoTimeZone => return None,
+        })
+    }
 }
 
 /// What a user searches for.
@@ -277,12 +293,20 @@ fn names_no_room(term: &str, ids_of: Resolver) -> bool {
 /// Why `term` is no valid filter, if it has the key of one.
 fn fault_of_filter(term: &str) -> Option<QueryFault> {
     Some(QueryFault::Filter(match &*term.split_once(':')?.0.to_ascii_lowercase() {
-        "from" => "nobody has the name after from:",
-        "in" => "no room or person has the name after in:",
-        "has" => "has: takes file or link",
-        "after" | "before" => "after: and before: take a date such as 2026-01-31",
+        "from" => sentence!(
+            "nobody has the name after from:; to look for these words, put them in quotes"
+        ),
+        "in" => sentence!(
+            "no room or person has the name after in:; to look for these words, put them in quotes"
+        ),
+        "has" => sentence!("has: takes file or link; to look for these words, put them in quotes"),
+        "after" | "before" => sentence!(
+            "after: and before: take a date such as 2026-01-31; to look for these words, put them in quotes"
+        ),
         "-from" | "-in" | "-has" | "on" | "during" | "is" | "to" | "with" => {
-            "the only filters are from:, in:, has:, after: and before:"
+            sentence!(
+                "the only filters are from:, in:, has:, after: and before:; to look for these words, put them in quotes"
+            )
         }
         _ => return None,
     }))

@@ -64,7 +64,7 @@ test("a refusal is translated by its key, after its cause is known", () => {
   use("de", { "wait {{count}} seconds_other": "Warte {{count}} Sekunden.", "this needs version 0.4": "Das geht noch nicht." });
   same(translatedRefusal(refusal).reason, "Warte 2 Sekunden.");
   same(translatedRefusal({ reason: "it is new", text: { key: "unknown", values: {} } }).reason, "it is new");
-  same(translatedRefusal({ ...refusal, reason: "wait 2 s (--pause)", plain_reason: "wait 2 s" }).reason, "Warte 2 Sekunden. (--pause)");
+  same(translatedRefusal({ ...refusal, reason: "wait 2 s (--pause); ask the operator", plain_reason: "wait 2 s" }).reason, "Warte 2 Sekunden. (--pause)");
   const old = translatedRefusal({ reason: "this needs version 0.4" });
   same([old.reason, causeOf(old).cause], ["Das geht noch nicht.", "needs_upgrade"]);
 });

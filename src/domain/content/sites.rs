@@ -1,5 +1,6 @@
 //! The part of STATUS about the other sites of a chat.
 
+use crate::domain::refusal_text::sentence;
 use serde::{Deserialize, Serialize};
 
 /// What a site may do.
@@ -18,12 +19,16 @@ impl Standing {
         match self {
             Self::Linked => "this site is linked",
             Self::CatchingUp => {
-                "this site copies its rooms from their mirrors, and changes wait for that"
+                sentence!(
+                    "this site copies its rooms from their mirrors, and changes wait for that"
+                )
             }
             Self::Restored => {
-                "this site was restored, or replaced by a restored copy, and takes no changes until an operator runs: roundtable site resume"
+                sentence!(
+                    "this site was restored, or replaced by a restored copy, and takes no changes until an operator runs: roundtable site resume"
+                )
             }
-            Self::Removed => "this site was removed from the chat, and can only be read",
+            Self::Removed => sentence!("this site was removed from the chat, and can only be read"),
         }
     }
 }

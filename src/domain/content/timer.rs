@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::is_zero;
 use super::quotation::Reference;
+use crate::domain::refusal_text::{RefusalText, text};
 
 const TEXT_BYTES_MAX: usize = 16_000;
 /// From 2001 to 2099. So a time in seconds or microseconds is refused.
@@ -73,7 +74,7 @@ impl TimerRequest {
     }
 
     /// What is wrong with it, if anything.
-    pub(crate) fn fault(&self) -> Option<String> {
+    pub(crate) fn fault(&self) -> Option<RefusalText> {
         let (id, at, text) = match self {
             Self::Set(it) => (&it.id, Some(it.at), Some(&it.text)),
             Self::Change { id, at, text } => (id, *at, text.as_ref()),
@@ -82,15 +83,18 @@ impl TimerRequest {
         };
         let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_".contains(it);
         if !(1..=64).contains(&id.len()) || !id.chars().all(is_plain) {
-            Some("the id of a timer has 1 to 64 letters, digits, - and _".into())
+            Some(text!("the id of a timer has 1 to 64 letters, digits, - and _"))
         } else if at.is_some_and(|it| !TIMES.contains(&it)) {
-            Some("the time must lie between 2001 and 2099, in milliseconds since 1970".into())
+            Some(text!("the time must lie between 2001 and 2099, in milliseconds since 1970"))
         } else {
             text.filter(|it| {
                 it.trim().is_empty() || it.len() > TEXT_BYTES_MAX || it.contains('\u{1}')
             })
             .map(|_| {
-                format!("the text must have 1 to {TEXT_BYTES_MAX} bytes, and can neither have files nor go to a thread")
+                text!(
+                    "the text must have 1 to {count} bytes, and can neither have files nor go to a thread",
+                    count = TEXT_BYTES_MAX
+                )
             })
         }
     }

@@ -482,3 +482,19 @@ fn the_client_in_python_sends_types_that_exist() {
         assert!(Kind::ALL.iter().any(|known| known.as_str() == name), "{name}");
     }
 }
+
+#[test]
+fn the_text_of_each_error_has_its_values_and_released_clients_ignore_it() {
+    let mut with_text = 0;
+    for error in every_error() {
+        let sent = error.to_message("n1").content;
+        if let Some(text) = sent.parse::<ErrorReply>().unwrap().text {
+            text.assert_complete();
+            with_text += 1;
+        }
+        let released: content::ErrorContent = sent.parse().unwrap();
+        assert_eq!(released.reason, error.to_string());
+        assert!(!released.reason.is_empty(), "{error:?}");
+    }
+    assert!(with_text > 20, "{with_text}");
+}

@@ -11,6 +11,7 @@ use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
 use crate::domain::input::quantity::size_text;
+use crate::domain::refusal_text::{RefusalText, text};
 use crate::domain::{Cause, Index, Message, RefusedRequest, RequestError};
 
 /// The effect of an entry.
@@ -51,6 +52,7 @@ impl Effect {
 /// Do not reword a denial that a CHAT can meet. A refused scheduled message returns to its owner with these words, so they become part
 /// of the replicated state, which must be equal on servers of different versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(test, derive(strum::EnumIter))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Denial {
     /// The session or the message id has expired: the message may have been applied before.
@@ -121,10 +123,7 @@ pub(crate) enum Denial {
 impl Denial {
     /// The refusal of the request `id`. Its `entry` only supplies names.
     pub(crate) fn to_error(self, id: &str, entry: &Message) -> RefusedRequest {
-        match self {
-            Self::QuotaExceeded(quota) => over_quota(id, quota),
-            _ => self.released_error(id, entry).because(self.cause()),
-        }
+        RefusedRequest { cause: self.cause(), ..self.in_words(id, entry) }
     }
 
     pub(crate) fn cause(self) -> Cause {
@@ -150,94 +149,109 @@ impl Denial {
     }
 
     #[expect(clippy::too_many_lines, reason = "one table, with a row for each denial")]
-    fn released_error(self, id: &str, entry: &Message) -> RequestError {
+    fn in_words(self, id: &str, entry: &Message) -> RefusedRequest {
         use RequestError as E;
         let (message_id, room_id) = (id.to_string(), entry.room_id.clone());
         let target = || match Change::of(entry) {
             Change::Delete(deletion) => deletion.target,
             _ => String::new(),
         };
-        let limit = |reason| E::LimitReached { message_id: id.into(), reason };
-        let no_change = |reason: &str| E::ChangeRefused {
-            message_id: id.into(),
-            reason: reason.into(),
-            later: false,
-        };
+        let limit = |text: RefusalText| text.limit(id);
+        let no_change = |text: RefusalText| text.no_change(id);
         match self {
-            Self::Expired => E::SessionExpired { message_id },
+            Self::Expired => E::SessionExpired { message_id }.into(),
             Self::NotAuthenticated => {
-                E::PasswordNeeded { message_id, name: entry.sender_id.clone() }
+                E::PasswordNeeded { message_id, name: entry.sender_id.clone() }.into()
             }
-            Self::Moved => E::SessionMoved { node: String::new() },
-            Self::NameInUse => no_change("another guest has this name"),
-            Self::TooManySessions => no_change("the account has too many sessions"),
-            Self::NotAllowed => Self::UNEXPLAINED.released_error(id, entry),
+            Self::Moved => E::SessionMoved { node: String::new() }.into(),
+            Self::NameInUse => no_change(text!("another guest has this name")),
+            Self::TooManySessions => no_change(text!("the account has too many sessions")),
+            Self::NotAllowed => Self::UNEXPLAINED.in_words(id, entry),
 
-            Self::NoUser => {
-                E::UnknownUser { message_id, reason: "there is no user with this name".into() }
-            }
-            Self::NoAccount => no_change("there is no account with this name"),
-            Self::AccountExists => no_change("there is an account with this name already"),
-            Self::WrongCode => E::WrongPassword { message_id },
+            Self::NoUser => text!("there is no user with this name")
+                .refusal(|reason| E::UnknownUser { message_id, reason }),
+            Self::NoAccount => no_change(text!("there is no account with this name")),
+            Self::AccountExists => no_change(text!("there is an account with this name already")),
+            Self::WrongCode => E::WrongPassword { message_id }.into(),
             Self::SignOn(reason)
             | Self::Forbidden(reason)
             | Self::ForbiddenBecause((_, reason)) => {
-                E::NotAllowed { message_id, reason: reason.into() }
+                RefusalText::fixed(reason).refusal(|reason| E::NotAllowed { message_id, reason })
             }
-            Self::Site(reason) | Self::SiteBecause((_, reason)) => no_change(reason),
-            Self::Overtaken => no_change("another change came while this one waited"),
-            Self::NoToken => no_change("the account has no such token"),
+            Self::Site(reason) | Self::SiteBecause((_, reason)) => {
+                no_change(RefusalText::fixed(reason))
+            }
+            Self::Overtaken => no_change(text!("another change came while this one waited")),
+            Self::NoToken => no_change(text!("the account has no such token")),
             Self::TooManyTokens => {
-                no_change("the account has too many tokens; revoke some of them first")
+                no_change(text!("the account has too many tokens; revoke some of them first"))
             }
-            Self::TooManyDevices => {
-                limit(format!("at most {SUBSCRIPTIONS_MAX} devices of an account get pushes"))
-            }
+            Self::TooManyDevices => limit(text!(
+                "at most {count} devices of an account get pushes",
+                count = SUBSCRIPTIONS_MAX
+            )),
 
-            Self::RoomExists => no_change("there is a room with this name already"),
-            Self::ClosedDefault => no_change("a default room must be public, and not archived"),
-            Self::TooManyRooms => limit(format!("an account follows at most {FOLLOWED_MAX} rooms")),
+            Self::RoomExists => no_change(text!("there is a room with this name already")),
+            Self::ClosedDefault => {
+                no_change(text!("a default room must be public, and not archived"))
+            }
+            Self::TooManyRooms => {
+                limit(text!("an account follows at most {count} rooms", count = FOLLOWED_MAX))
+            }
             Self::TooManyRules => {
-                no_change("the room has too many rules; remove some of them first")
+                no_change(text!("the room has too many rules; remove some of them first"))
             }
-            Self::Banned => E::Banned { message_id, room_id },
-            Self::InviteNeeded => E::InviteNeeded { message_id, room_id },
-            Self::KeyNeeded => E::RoomKeyNeeded { message_id, room_id },
-            Self::RoomFull => E::RoomFull { message_id, room_id },
+            Self::Banned => E::Banned { message_id, room_id }.into(),
+            Self::InviteNeeded => E::InviteNeeded { message_id, room_id }.into(),
+            Self::KeyNeeded => E::RoomKeyNeeded { message_id, room_id }.into(),
+            Self::RoomFull => E::RoomFull { message_id, room_id }.into(),
 
-            Self::NotFound => E::NotFound { message_id, target: target() },
-            Self::NotYours => E::NotYours { message_id, target: target() },
-            Self::NoMessage(index) => E::NotFound { message_id, target: index.to_string() },
-            Self::NotSender => Self::NO_SENDER.released_error(id, entry),
-            Self::KeyInUse => no_change("another message has this key"),
-            Self::TooManyReactions => limit(format!(
-                "a message can have at most {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
+            Self::NotFound => E::NotFound { message_id, target: target() }.into(),
+            Self::NotYours => E::NotYours { message_id, target: target() }.into(),
+            Self::NoMessage(index) => E::NotFound { message_id, target: index.to_string() }.into(),
+            Self::NotSender => Self::NO_SENDER.in_words(id, entry),
+            Self::KeyInUse => no_change(text!("another message has this key")),
+            Self::TooManyReactions => limit(text!(
+                "a message can have at most {emoji} different emoji, and {count} reactions",
+                emoji = EMOJI_MAX,
+                count = REACTIONS_MAX
             )),
-            Self::TooManyPins => no_change(&format!("a room has at most {PINS_MAX} pins")),
-            Self::TooManySaved => no_change(&format!("you can save at most {SAVED_MAX} messages")),
-            Self::TooManyInvitations => no_change(&format!(
-                "at most {INVITATIONS_MAX} invitation links can be open; revoke one first"
-            )),
-            Self::NoTimer => no_change("there is no such timer; it has fired, or was cancelled"),
-            Self::TooManyTimers => no_change(&format!(
-                "you can have {TIMERS_MAX} timers, with {TIMER_BYTES_MAX} bytes in all"
-            )),
-            Self::TooManyGroups => no_change(&format!("a team has at most {GROUPS_MAX} groups")),
-            Self::NoPhoto => {
-                no_change(&format!("a photo is a picture up to {PHOTO_BYTES_MAX} bytes"))
+            Self::TooManyPins => {
+                no_change(text!("a room has at most {count} pins", count = PINS_MAX))
             }
+            Self::TooManySaved => {
+                no_change(text!("you can save at most {count} messages", count = SAVED_MAX))
+            }
+            Self::TooManyInvitations => no_change(text!(
+                "at most {count} invitation links can be open; revoke one first",
+                count = INVITATIONS_MAX
+            )),
+            Self::NoTimer => {
+                no_change(text!("there is no such timer; it has fired, or was cancelled"))
+            }
+            Self::TooManyTimers => no_change(text!(
+                "you can have {count} timers, with {bytes} bytes in all",
+                count = TIMERS_MAX,
+                bytes = TIMER_BYTES_MAX
+            )),
+            Self::TooManyGroups => {
+                no_change(text!("a team has at most {count} groups", count = GROUPS_MAX))
+            }
+            Self::NoPhoto => no_change(text!(
+                "a photo is a picture up to {count} bytes",
+                count = PHOTO_BYTES_MAX
+            )),
 
             Self::NoFile => {
-                no_change("there is no such file, or it has expired; a message takes 10")
+                no_change(text!("there is no such file, or it has expired; a message takes 10"))
             }
-            Self::QuotaExceeded(quota) => over_quota(id, quota).error,
+            Self::QuotaExceeded(quota) => {
+                let text =
+                    text!("your files would exceed the quota of {size}", size = size_text(quota));
+                RefusedRequest::limit(id, text, "--file-quota")
+            }
         }
     }
-}
-
-fn over_quota(id: &str, quota: u64) -> RefusedRequest {
-    let reason = format!("your files would exceed the quota of {}", size_text(quota));
-    RefusedRequest::limit(id, reason, "--file-quota")
 }
 
 /// Whether a note has changed something, or why it is refused.
@@ -254,7 +268,19 @@ pub(crate) fn noted(noted: Noted) -> Effect {
 
 #[cfg(test)]
 mod tests {
+    use strum::IntoEnumIterator;
+
     use super::*;
+    use crate::domain::Kind;
+
+    #[test]
+    fn every_denial_has_a_text_with_its_values() {
+        let entry = Message::of(Kind::Chat, "ana").in_room("lobby");
+        for denial in Denial::iter() {
+            let text = denial.of(&entry).text;
+            text.unwrap_or_else(|| panic!("{denial:?} has no text")).assert_complete();
+        }
+    }
 
     #[test]
     fn a_cause_does_not_change_what_sites_store_and_exchange() {

@@ -21,6 +21,7 @@ use super::upgrade::RulesVersion::{V0_5, V0_6, V0_7};
 use super::{Account, Denial, Noted, Now, People, PeopleEditor};
 use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, OwnAddress};
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Key, Secret, Token, TokenId};
 
 mod unread;
@@ -35,13 +36,17 @@ const RESET_PAUSE_MS: u64 = HOUR_MS / 4;
 /// The actor of a request without a login, in the audit trail. No user can have this name.
 const ANONYMOUS: &str = "(anonymous)";
 
-pub(crate) const NO_LINK: Denial =
-    Denial::Forbidden("this link has expired or was replaced; log in, and open your account");
-const UNCONFIRMED: Denial = Denial::Forbidden("confirm your e-mail address first");
-const TOO_MANY: Denial = Denial::Forbidden("you can ask for 10 mails a day; try again tomorrow");
-const NOT_WAITING: Denial =
-    Denial::Forbidden("only an enabled account without a password or a sign-on is invited");
-const ELSEWHERE: Denial = Denial::Site("the site that is the home of an account sends its mail");
+pub(crate) const NO_LINK: Denial = Denial::Forbidden(sentence!(
+    "this link has expired or was replaced; log in, and open your account"
+));
+const UNCONFIRMED: Denial = Denial::Forbidden(sentence!("confirm your e-mail address first"));
+const TOO_MANY: Denial =
+    Denial::Forbidden(sentence!("you can ask for 10 mails a day; try again tomorrow"));
+const NOT_WAITING: Denial = Denial::Forbidden(sentence!(
+    "only an enabled account without a password or a sign-on is invited"
+));
+const ELSEWHERE: Denial =
+    Denial::Site(sentence!("the site that is the home of an account sends its mail"));
 
 /// What a mail is for, from the most urgent one.
 #[derive(

@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::domain::refusal_text::RefusalText;
 use crate::domain::{Kind, Message, NodeId, RefusedRequest, RequestError, VectorClock};
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
@@ -179,8 +180,14 @@ impl Core {
         self.conns.get(&conn)?.first.as_deref().filter(|gateway| gateway.is_first())
     }
 
-    /// Completes a request: it is done, has to wait, or is refused with an error.
-    pub(crate) fn finish_request(&mut self, id: ConnId, done: Handled, step: &Step) -> Flow {
+    /// Completes a request: it is done, has to wait, or is refused with an error. `why_late` is the text for a wait that takes too long.
+    pub(crate) fn finish_request(
+        &mut self,
+        id: ConnId,
+        done: Handled,
+        why_late: Option<RefusalText>,
+        step: &Step,
+    ) -> Flow {
         let Some(conn) = self.conns.get_mut(&id) else { return Flow::Close };
         let (error, limit, is_answered) = match done {
             Ok(()) => {
@@ -189,16 +196,13 @@ impl Core {
             }
             Err(Blocked::RefuseBecause(error, reason)) => {
                 conn.waiting = None;
-                return self.refuse_as(
-                    id,
-                    &RefusedRequest::from(&error),
-                    [error.code(), &reason],
-                    step,
-                );
+                let refusal = RefusedRequest { text: None, ..error.into() };
+                return self.refuse_as(id, &refusal, [refusal.error.code(), &reason], step);
             }
             Err(Blocked::RefuseAs(error, words)) => {
                 conn.waiting = None;
-                return self.refuse_as(id, &error.into(), *words, step);
+                let refusal = error.saying(RefusalText::fixed(words[1]));
+                return self.refuse_as(id, &refusal, *words, step);
             }
             Err(Blocked::Refuse(refusal)) => {
                 conn.waiting = None;
@@ -213,7 +217,11 @@ impl Core {
         let since = conn.waiting.as_ref().map_or(step.now, |waiting| waiting.since);
         if step.now >= since + limit {
             conn.waiting = None;
-            return self.refuse(id, &error, step);
+            let refusal = match why_late {
+                Some(text) => error.saying(text),
+                None => error.into(),
+            };
+            return self.refuse(id, refusal, step);
         }
         let (beat_at, retry_at, has_news) = match &conn.waiting {
             Some(waiting) => (waiting.beat_at, waiting.retry_at, waiting.has_news),

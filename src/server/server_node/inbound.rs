@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use crate::domain::content::plan::PlanRequest;
 use crate::domain::ids::partners;
+use crate::domain::refusal_text::text;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
 use crate::server::ServerNode;
@@ -65,6 +66,7 @@ impl ServerNode {
     /// Completes a request: it is done, has to wait, or is refused with an error. If there is no leader, the error
     /// explains why.
     pub(super) fn finish_request(&mut self, conn: ConnId, mut done: Handled, step: &Step) -> Flow {
+        let mut why_late = None;
         if let Err(
             Blocked::Wait(RequestError::NotReady { reason, .. })
             | Blocked::WaitForAnswer(RequestError::NotReady { reason, .. }, _),
@@ -73,8 +75,10 @@ impl ServerNode {
         {
             let waits_for = self.waits_for().map(|text| format!(": {text}"));
             reason.push_str(&waits_for.unwrap_or_else(|| ", and no leader is elected".into()));
+            why_late =
+                Some(text!("too few servers can be reached, or they are still electing a leader"));
         }
-        let flow = self.core.finish_request(conn, done, step);
+        let flow = self.core.finish_request(conn, done, why_late, step);
         self.handle_events(step);
         flow
     }

@@ -13,7 +13,7 @@ export function translatedRefusal(error) {
   // An older server sends no key, and only its English words tell the cause.
   const { cause, siteUrl } = causeOf(error);
   const translation = text ? translated(text.key, text.values) : translationOf(plain);
-  // An operator's reason ends with the setting that lifts a limit.
-  const advice = reason.startsWith(plain) ? reason.slice(plain.length) : "";
+  // An operator's reason names the setting that lifts a limit. The English advice after the setting is left out.
+  const advice = (reason.startsWith(plain) && /^ \(--[^)]*\)/.exec(reason.slice(plain.length))?.[0]) || "";
   return { ...error, cause, site_url: siteUrl, reason: translation ? translation + advice : reason };
 }

@@ -3,14 +3,16 @@
 use super::{Files, KnownFile, Owner};
 use crate::domain::Index;
 use crate::domain::emoji::{OWN_MAX, PICTURE_BYTES_MAX};
+use crate::domain::refusal_text::sentence;
 use crate::server::chat_state::{Denial, People};
 
 /// They stand after all other files.
 pub(super) const KEY: (Option<Index>, u64) = (Some(Index::MAX), 1);
 
 const NO_PICTURE: Denial =
-    Denial::Forbidden("an emoji is a PNG, GIF, JPEG or WebP picture of at most 512 KiB");
-const TOO_MANY: Denial = Denial::Forbidden("a team has at most 2,000 emoji; remove one first");
+    Denial::Forbidden(sentence!("an emoji is a PNG, GIF, JPEG or WebP picture of at most 512 KiB"));
+const TOO_MANY: Denial =
+    Denial::Forbidden(sentence!("a team has at most 2,000 emoji; remove one first"));
 
 impl Files {
     /// The name and the file of each.

@@ -26,6 +26,7 @@ use crate::domain::content::login::Meaning;
 use crate::domain::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
 };
+use crate::domain::refusal_text::sentence;
 use crate::domain::webhook::Webhook;
 use crate::domain::{Index, TokenId};
 use crate::server::chat_state::mail::Mailbox;
@@ -277,7 +278,9 @@ impl Account {
     /// Adds `token`, or renews it. A lasting one names its `device`.
     fn add_token(&mut self, token: NewToken, device: String, now: Now) -> Result<(), Denial> {
         if token.id.is_lasting() && !self.takes_password() {
-            return Err(Denial::Forbidden("this account does not log in with a password alone"));
+            return Err(Denial::Forbidden(sentence!(
+                "this account does not log in with a password alone"
+            )));
         }
         self.drop_expired(now.removal_ms());
         if self.tokens.len() >= TOKENS_MAX {

@@ -2,6 +2,7 @@
 
 use super::People;
 use crate::domain::content::bots::{BotCommand, BotCommands, Delivered, Delivery};
+use crate::domain::refusal_text::sentence;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 use crate::server::chat_state::{Denial, Noted};
 
@@ -27,10 +28,12 @@ impl People {
             return Ok(format!("removed the command /{name}"));
         }
         if !self.account(&command.bot).ok_or(Denial::NoAccount)?.is_bot() {
-            return Err(Denial::Forbidden("only a bot of this site can have a command"));
+            return Err(Denial::Forbidden(sentence!("only a bot of this site can have a command")));
         }
         if self.team.commands.len() >= COMMANDS_MAX && !self.team.commands.contains_key(&name) {
-            return Err(Denial::Forbidden("bots have 200 commands already; remove one first"));
+            return Err(Denial::Forbidden(sentence!(
+                "bots have 200 commands already; remove one first"
+            )));
         }
         let act = format!("gave the command /{name} to {{user}}");
         self.team.commands.insert(name, command);

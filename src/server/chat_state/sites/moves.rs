@@ -17,6 +17,7 @@ use super::standing::Standing;
 use super::views::Publisher;
 use super::{Notice, Sites};
 use crate::domain::content::audit;
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Kind};
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_6, V0_7};
@@ -24,7 +25,7 @@ use crate::server::chat_state::{Denial, ReplicatedStorage};
 
 pub(super) const MOVING: Denial = Denial::SiteBecause((
     Cause::SiteUnavailable,
-    "this is moving to another site; try again later",
+    sentence!("this is moving to another site; try again later"),
 ));
 
 /// Where a subject stands on its way between homes. Any site may write it, and the greater one wins.

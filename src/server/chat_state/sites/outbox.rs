@@ -21,6 +21,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Index, Kind, Message};
 use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
@@ -253,7 +254,7 @@ impl ReplicatedStorage {
         if if is_firm { outbox.firm.len() >= QUEUED_MAX } else { is_full } {
             return Effect::Refused(Denial::SiteBecause((
                 Cause::SiteUnavailable,
-                "too much waits for another site; try again later",
+                sentence!("too much waits for another site; try again later"),
             )));
         }
         outbox.bytes += size_of_waiting(entry);

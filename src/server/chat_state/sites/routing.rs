@@ -11,6 +11,7 @@ use crate::domain::content::membership::RoomChange;
 use crate::domain::content::{AccountContent, Follow, Invite, Registration};
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Index, Kind, Message};
 use crate::server::chat_state::change::Fallback;
 use crate::server::chat_state::mail::MailEntry;
@@ -21,7 +22,7 @@ use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Change, Decoded, Denial, Now};
 
 pub(super) const ELSEWHERE: Denial =
-    Denial::Site("this name belongs to another site; its logins are managed there");
+    Denial::Site(sentence!("this name belongs to another site; its logins are managed there"));
 
 /// Where an entry is decided.
 #[derive(Debug)]
@@ -99,20 +100,22 @@ impl Sites {
         let unavailable = |reason| Denial::SiteBecause((Cause::SiteUnavailable, reason));
         let denial = match sites.standing {
             Standing::Restored | Standing::Removed => Denial::Site(sites.standing.meaning()),
-            Standing::Linked if sites.may_lack(subject) => unavailable(
-                "this site was restored, and another site may have an account with this name; try again when one of them can be reached",
-            ),
+            Standing::Linked if sites.may_lack(subject) => unavailable(sentence!(
+                "this site was restored, and another site may have an account with this name; try again when one of them can be reached"
+            )),
             _ if home != present && !is_stored() => {
-                Denial::Site("the site of this room was removed")
+                Denial::Site(sentence!("the site of this room was removed"))
             }
             _ if !sites.unreachable.contains_key(present.unwrap_or_else(|| directory.first())) => {
                 return None;
             }
-            _ if home.is_none() => unavailable(
-                "a new name needs the first site, which cannot be reached now; try again later",
-            ),
+            _ if home.is_none() => unavailable(sentence!(
+                "a new name needs the first site, which cannot be reached now; try again later"
+            )),
             _ if may_wait => return None,
-            _ => unavailable("the site that decides this cannot be reached now; try again later"),
+            _ => unavailable(sentence!(
+                "the site that decides this cannot be reached now; try again later"
+            )),
         };
         Some(denial)
     }
@@ -242,7 +245,7 @@ impl Router<'_> {
             {
                 Route::Refused(Denial::SiteBecause((
                     Cause::NeedsUpgrade,
-                    "this needs version 0.5 at all sites",
+                    sentence!("this needs version 0.5 at all sites"),
                 )))
             }
             _ if change.is_for_all() => Route::Home(Class::Team.of("")),
@@ -279,9 +282,9 @@ impl Router<'_> {
     fn to_new_person(self, name: &str) -> Route {
         let subject = Class::Person.of(name);
         if self.0.sites.directory.is_removed(&subject) {
-            return Route::Refused(Denial::Site(
-                "an account had this name, and sites never use a name again",
-            ));
+            return Route::Refused(Denial::Site(sentence!(
+                "an account had this name, and sites never use a name again"
+            )));
         }
         Route::OnlyHere(subject)
     }
@@ -308,9 +311,9 @@ impl Router<'_> {
         match change {
             A::Token { name, .. } if let Some(webhook) = webhook => {
                 if self.0.sites.directory.is_foreign(&Class::Room.of(&webhook.room)) {
-                    return Route::Refused(Denial::Site(
-                        "a webhook is made at the site that is the home of its room",
-                    ));
+                    return Route::Refused(Denial::Site(sentence!(
+                        "a webhook is made at the site that is the home of its room"
+                    )));
                 }
                 self.to_new_person(&name)
             }

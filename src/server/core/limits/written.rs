@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::domain::content::Limit;
+use crate::domain::refusal_text::text;
 use crate::domain::{RefusedRequest, RequestError};
 use crate::network::ConnId;
 use crate::network::fairness::{Buckets, Drain, remote_source};
@@ -160,14 +161,16 @@ impl Core {
         if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
         }
-        let reason = format!(
-            "the stored messages need {memory} bytes of memory; the limit is {most}, and half of that for guests"
+        let text = text!(
+            "the stored messages need {bytes} bytes of memory; the limit is {limit}, and half of that for guests",
+            bytes = memory,
+            limit = most
         );
         self.quotas.written.refused_for_memory += 1;
         if self.quotas.written.refused_for_memory.is_power_of_two() {
-            log::warn!("{reason}; {MEMORY_REMEDY}");
+            log::warn!("{text}; {MEMORY_REMEDY}");
         }
-        Err(RefusedRequest::limit(message_id, reason, "--history-memory-max").into())
+        Err(RefusedRequest::limit(message_id, text, "--history-memory-max").into())
     }
 
     /// Whether the user of `session` may write more.
@@ -187,17 +190,27 @@ impl Core {
         } else {
             "--bytes-per-day"
         };
-        let writer = match writer {
-            Writer::Account(user) => format!("the user {user}"),
-            Writer::Guest(_) => "the session of a guest".into(),
-            Writer::Address(address) => format!("the address {address}"),
+        let text = match writer {
+            Writer::Account(user) => text!(
+                "the user {user} has reached the limit of {count} bytes a day",
+                user,
+                count = bytes
+            ),
+            Writer::Guest(_) => text!(
+                "the session of a guest has reached the limit of {count} bytes a day",
+                count = bytes
+            ),
+            Writer::Address(address) => text!(
+                "the address {address} has reached the limit of {count} bytes a day",
+                address = address.to_string(),
+                count = bytes
+            ),
         };
-        let reason = format!("{writer} has reached the limit of {bytes} bytes a day");
         self.quotas.written.refused += 1;
         if self.quotas.written.refused.is_power_of_two() {
-            log::warn!("{reason} ({setting})");
+            log::warn!("{text} ({setting})");
         }
-        Err(RefusedRequest::limit(message_id, reason, setting).into())
+        Err(RefusedRequest::limit(message_id, text, setting).into())
     }
 
     /// Counts `messages` messages of `session`, whose texts have `bytes` bytes in total.

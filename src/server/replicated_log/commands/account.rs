@@ -19,6 +19,7 @@ use crate::domain::content::{
     AccessChange, AccountContent, NewLogin, OUTDATED, OwnLogin, Position, Role,
 };
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse, tag_of};
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
 use crate::domain::{Cause, Content, Entry, Kind, Message, RefusedRequest, RequestError, Secret};
@@ -86,7 +87,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             AccountContent::Add { role: Role::Guest, .. }
                 | AccountContent::Role { role: Role::Guest, .. }
         ) {
-            return Err(invalid(msg, "only the role guest can be restricted").into());
+            return Err(text!("only the role guest can be restricted")
+                .invalid(&msg.message_id)
+                .into());
         }
         must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
     }
@@ -228,21 +231,21 @@ fn check_change(
     let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
     match change {
         AccountContent::Add { .. } if storage.count_accounts() >= accounts_max => {
-            let reason = format!("there are {accounts_max} accounts");
-            Err(RefusedRequest::limit(&msg.message_id, reason, "--accounts-max"))
+            let text = text!("there are {count} accounts", count = accounts_max);
+            Err(RefusedRequest::limit(&msg.message_id, text, "--accounts-max"))
         }
         AccountContent::Access { room, .. }
             if !storage.has_space_for_access_list(room, rooms_max) =>
         {
-            let reason = format!("{rooms_max} rooms have an access list");
-            Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max"))
+            let text = text!("{count} rooms have an access list", count = rooms_max);
+            Err(RefusedRequest::limit(&msg.message_id, text, "--rooms-max"))
         }
         AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
             Err(invalid(msg, "the id of a token has 32 digits").into())
         }
         AccountContent::Add { name, .. } if storage.is_erasing(name) => {
-            Err(invalid(msg, "the messages of this name are still being deleted; try again soon")
-                .into())
+            Err(text!("the messages of this name are still being deleted; try again soon")
+                .invalid(&msg.message_id))
         }
         AccountContent::Erase { .. } => {
             why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason).into()))
@@ -270,10 +273,11 @@ fn check_webhook(
     match storage.account(&name) {
         Some(account) if account.takes_webhooks() => {}
         Some(_) => {
-            let reason = format!(
-                "the account {name} is already used for something else; choose another name"
+            let text = text!(
+                "the account {name} is already used for something else; choose another name",
+                name
             );
-            return Err(invalid(msg, &reason).into());
+            return Err(text.invalid(&msg.message_id).into());
         }
         None => {
             let (name, login) = (name.clone(), NewLogin::Invitation(token));

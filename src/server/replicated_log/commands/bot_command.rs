@@ -8,6 +8,7 @@ use crate::domain::content::bots::{COMMAND_BYTES_MAX, CommandStep, Invocation, T
 use crate::domain::content::controls::Click;
 use crate::domain::ids::{conversation, partners};
 use crate::domain::mentions::exact;
+use crate::domain::refusal_text::{sentence, text};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::store::MessageStore;
@@ -28,8 +29,8 @@ pub(super) const HANDLER: Handler = Handler {
         if let CommandStep::Run { text, .. } | CommandStep::Reply { text, .. } = &asked {
             core.charge_bytes(request.conn, text.len(), request.step);
             if text.len() > COMMAND_BYTES_MAX {
-                let reason = format!("the text has more than {COMMAND_BYTES_MAX} bytes");
-                return Err(invalid(request.msg, &reason).into());
+                let text = text!("the text has more than {count} bytes", count = COMMAND_BYTES_MAX);
+                return Err(text.invalid(&request.msg.message_id).into());
             }
         }
         match &asked {
@@ -70,8 +71,10 @@ fn run(
     rights.check_writing(session, user, &msg.room_id).map_err(|denial| denial.of(msg))?;
     let command = engine.storage.people.commands().get(name);
     let known = command.filter(|command| rights.may_know_user(user, &command.bot));
-    let bot =
-        &known.ok_or_else(|| Denial::Forbidden("no bot has this command").of(msg))?.bot.clone();
+    let bot = &known
+        .ok_or_else(|| Denial::Forbidden(sentence!("no bot has this command")).of(msg))?
+        .bot
+        .clone();
     // A bot learns nothing of a room that it may not read.
     let is_reader = rights.is_notified(bot, &msg.room_id);
     let room_id = &if is_reader { msg.room_id.clone() } else { conversation(user, bot) };
@@ -115,12 +118,12 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
     };
     let has_bot = storage.account(&bot).is_some_and(is_sender);
     if !(has_bot && storage.rights().is_notified(&bot, room_id)) {
-        let reason = if has_bot {
-            format!("the bot {bot} is no longer in this room")
+        let text = if has_bot {
+            text!("the bot {bot} is no longer in this room", bot)
         } else {
-            "the sender of this message is not an active bot".into()
+            text!("the sender of this message is not an active bot")
         };
-        return Err(RequestError::ChangeRefused { message_id, reason, later: false }.into());
+        return Err(text.no_change(&message_id).into());
     }
     let order = Order {
         trigger: Trigger::Click(index),

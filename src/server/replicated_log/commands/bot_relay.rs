@@ -14,7 +14,8 @@ use std::time::{Duration, Instant};
 use super::{Core, Handled, LogEngine, Request, Step};
 use crate::domain::content::bots::{CommandStep, Invocation, Trigger};
 use crate::domain::content::controls::Control;
-use crate::domain::{Kind, Message, NodeId, RequestError};
+use crate::domain::refusal_text::{RefusalText, text};
+use crate::domain::{Kind, Message, NodeId};
 use crate::network::ConnId;
 use crate::server::replicated_log::sites;
 
@@ -40,11 +41,11 @@ struct Waiter {
 
 impl Waiter {
     /// Tells the person that the bot `does` this.
-    fn refuse(self, server: &NodeId, does: &str, step: &Step) {
-        let reason = format!("the bot {} {does}", self.bot);
-        let error =
-            RequestError::ChangeRefused { message_id: self.message_id, reason, later: false };
-        step.cm.send_to_conn(self.conn, &error.to_message(server.as_str()).to_frame());
+    fn refuse(&self, server: &NodeId, text: RefusalText, step: &Step) {
+        let reason = text.to_string();
+        let refusal = text.no_change(&self.message_id);
+        let error = refusal.in_words(refusal.error.code(), reason, server.as_str());
+        step.cm.send_to_conn(self.conn, &error.to_frame());
     }
 }
 
@@ -52,11 +53,18 @@ impl WaitingCommands {
     /// Refuses the commands whose time is over.
     pub(crate) fn expire(&mut self, server: &NodeId, step: &Step) {
         for (id, waiter) in self.by_id.extract_if(.., |_, waiter| waiter.deadline <= step.now) {
-            let work = match Invocation::parse(&id).map(|used| used.trigger) {
-                Some(Trigger::Click(_)) => "act on your choice",
-                _ => "run the command",
+            let bot = &waiter.bot;
+            let text = match Invocation::parse(&id).map(|used| used.trigger) {
+                Some(Trigger::Click(_)) => text!(
+                    "the bot {bot} has not answered in time, but may still act on your choice",
+                    bot
+                ),
+                _ => text!(
+                    "the bot {bot} has not answered in time, but may still run the command",
+                    bot
+                ),
             };
-            waiter.refuse(server, &format!("has not answered in time, but may still {work}"), step);
+            waiter.refuse(server, text, step);
         }
     }
 }
@@ -85,8 +93,8 @@ impl Relay<'_, '_> {
             (request, order);
         let (waiting, message_id) = (&mut self.engine.services.commands, msg.message_id.clone());
         if waiting.by_id.values().filter(|waiter| waiter.conn == conn).count() >= WAITING_MAX {
-            let reason = format!("{WAITING_MAX} commands wait for their bots already");
-            return Err(RequestError::ChangeRefused { message_id, reason, later: false }.into());
+            let text = text!("{count} commands wait for their bots already", count = WAITING_MAX);
+            return Err(text.no_change(&message_id).into());
         }
         waiting.count += 1;
         let unique = &format!("{}.{}", self.core.config.incarnation, waiting.count);
@@ -182,7 +190,8 @@ impl Relay<'_, '_> {
             }
             CommandStep::Unheard { id } => {
                 if let Some(waiter) = self.engine.services.commands.by_id.remove(&id) {
-                    waiter.refuse(&core.server_id, "is not connected", step);
+                    let text = text!("the bot {bot} is not connected", bot = waiter.bot);
+                    waiter.refuse(&core.server_id, text, step);
                 }
             }
             CommandStep::Reply { ref id, ref text, replaces } => {

@@ -7,6 +7,7 @@ use crate::domain::content::controls::Panel;
 use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
@@ -120,8 +121,10 @@ impl LogEngine {
         {
             // The account may be new.
             self.must_be_current(session, msg)?;
-            let reason = format!("there is no account and no connected user {other:?}");
-            return Err(RequestError::UnknownUser { message_id, reason }.into());
+            let text = text!("there is no account and no connected user {name:?}", name = other);
+            return Err(text
+                .refusal(|reason| RequestError::UnknownUser { message_id, reason })
+                .into());
         }
         if !self.storage.messages.has_room(room_id) {
             core.may_make(session, msg, usize::MAX)?;

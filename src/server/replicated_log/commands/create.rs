@@ -3,6 +3,7 @@
 use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite, must_have_account};
 use crate::domain::RefusedRequest;
 use crate::domain::content::Create;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::server::chat_state::{Denial, members_of};
 use crate::server::core::Request;
@@ -25,14 +26,18 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         let reason = format!(
             "a group has 3 to {MEMBERS_MAX} members, and a new room at most {MEMBERS_MAX}; INVITE adds more to a room"
         );
-        return Err(invalid(msg, &reason).into());
+        let text = text!(
+            "a group has 3 to {count} members, and a new room at most {count}",
+            count = MEMBERS_MAX
+        );
+        return Err(invalid(msg, &reason).saying(text).into());
     }
     let is_known_group = is_group && engine.storage.rooms.group_of(&members).is_some();
     let is_new = !is_known_group && !engine.storage.contains(session, &msg.message_id);
     let most = core.config.limits.rooms_max;
     if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
-        let reason = format!("there are {most} private rooms and groups");
-        return Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max").into());
+        let text = text!("there are {count} private rooms and groups", count = most);
+        return Err(RefusedRequest::limit(&msg.message_id, text, "--rooms-max").into());
     }
     if is_new && !is_group {
         check_name(msg, "room name", &msg.room_id)?;

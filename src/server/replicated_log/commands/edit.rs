@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::controls::Revision;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::Change;
@@ -18,7 +19,9 @@ pub(super) const HANDLER: Handler = Handler { request, append, tell, ..PLAIN };
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let edit: Revision = parse(request.msg)?;
     if edit.text.trim().is_empty() {
-        return Err(invalid(request.msg, "the text is empty; DELETE removes a message").into());
+        return Err(invalid(request.msg, "the text is empty; DELETE removes a message")
+            .saying(text!("the text is empty"))
+            .into());
     }
     if let Some(panel) = &edit.panel {
         panel.check().map_err(|reason| invalid(request.msg, &reason))?;

@@ -4,6 +4,7 @@ use super::{
     Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, notice_of,
 };
 use crate::domain::content::Kick;
+use crate::domain::refusal_text::text;
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::Change;
 use crate::server::core::Request;
@@ -18,8 +19,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if !core.presence.has_other_session(&kick.user, room_id, "")
         && !engine.storage.rights().members(room_id).contains(&kick.user)
     {
-        let reason = format!("{} is not in {room_id}", kick.user);
-        return Err(RequestError::UnknownUser { message_id, reason }.into());
+        let text = text!("{name} is not in {room_id}", name = kick.user, room_id);
+        return Err(text.refusal(|reason| RequestError::UnknownUser { message_id, reason }).into());
     }
     engine
         .storage

@@ -14,7 +14,8 @@ use super::services::{certificates, files, mail, push, search};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::content::{Release, Role};
-use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::domain::refusal_text::text;
+use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
@@ -191,10 +192,11 @@ impl Request<'_> {
         &self,
         text: fn(&T) -> &str,
         bytes_max: usize,
-    ) -> Result<T, RequestError> {
+    ) -> Result<T, RefusedRequest> {
         let content: T = parse(self.msg)?;
         if text(&content).len() > bytes_max {
-            return Err(invalid(self.msg, &format!("the text has more than {bytes_max} bytes")));
+            let text = text!("the text has more than {count} bytes", count = bytes_max);
+            return Err(text.invalid(&self.msg.message_id));
         }
         Ok(content)
     }

@@ -13,7 +13,8 @@ use crate::domain::emoji::own_name;
 use crate::domain::ids::Name;
 use crate::domain::input::{address::meeting_url, keyword, language::check_tag};
 use crate::domain::mentions::{CHANNEL, HERE};
-use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::domain::refusal_text::{RefusalText, sentence, text};
+use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::domain::{Kind, RefusedRequest, RequestError, Token, TokenId};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::accounts::ways_in::WayIn;
@@ -29,9 +30,12 @@ use crate::server::replicated_log::services::files;
 const INVITATION_DAYS_MAX: u64 = 90;
 const HINT_BYTES_MAX: usize = 200;
 const USES_MAX: u32 = 10_000;
-const EMOJI_NAME: &str = "an emoji needs a name that no standard emoji has, of letters, digits, - and _, and of at most 100 bytes";
-const NO_PASSWORDS: &str =
-    "an invitation link for many people needs passwords, and this chat has only single sign-on";
+const EMOJI_NAME: &str = sentence!(
+    "an emoji needs a name that no standard emoji has, of letters, digits, - and _, and of at most 100 bytes"
+);
+const NO_PASSWORDS: &str = sentence!(
+    "an invitation link for many people needs passwords, and this chat has only single sign-on"
+);
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
@@ -47,13 +51,15 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if !(1..=INVITATION_DAYS_MAX * 86_400_000).contains(&lasts_ms)
                 || !(1..=USES_MAX).contains(&uses) =>
         {
-            let reason = format!(
-                "an invitation link must allow 1 to {USES_MAX} uses, and expire within {INVITATION_DAYS_MAX} days"
+            let text = text!(
+                "an invitation link must allow 1 to {uses} uses, and expire within {count} days",
+                uses = USES_MAX,
+                count = INVITATION_DAYS_MAX
             );
-            return Err(invalid(msg, &reason).into());
+            return Err(text.invalid(&msg.message_id).into());
         }
         TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
-            return Err(invalid(msg, NO_PASSWORDS).into());
+            return Err(RefusalText::fixed(NO_PASSWORDS).invalid(&msg.message_id).into());
         }
         TeamChange::Emoji { name, file } => {
             let storage = &engine.storage;
@@ -63,17 +69,19 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 return Err(not_ready(&msg.message_id, "a majority does not have the picture yet"));
             }
             TeamChange::Emoji {
-                name: own_name(&name).ok_or_else(|| invalid(msg, EMOJI_NAME))?,
+                name: own_name(&name)
+                    .ok_or_else(|| RefusalText::fixed(EMOJI_NAME).invalid(&msg.message_id))?,
                 file,
             }
         }
         TeamChange::Command { name, command: BotCommand { bot, hint } } => {
             must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
             let hint = one_line(msg, "a hint", &hint, HINT_BYTES_MAX)?;
-            let name = command_name(&name).map_err(|reason| invalid(msg, reason))?;
+            let name = command_name(&name)
+                .map_err(|reason| RefusalText::fixed(reason).invalid(&msg.message_id))?;
             TeamChange::Command { name, command: BotCommand { bot, hint } }
         }
-        change => tidied(change).map_err(|it| invalid(msg, &it))?,
+        change => tidied(change, &msg.message_id)?,
     };
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
@@ -91,33 +99,43 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn command_name(typed: &str) -> Result<String, &'static str> {
     let name = keyword(typed).trim_start_matches('/').to_string();
     if BUILT_IN_COMMANDS.split(' ').any(|built_in| built_in == name) {
-        return Err("the page or the terminal has a command of this name; choose another one");
+        return Err(sentence!(
+            "the page or the terminal has a command of this name; choose another one"
+        ));
     }
     let is_valid = Name::is_valid(&name);
-    is_valid.then_some(name).ok_or("a command has a name like a user name, such as deploy")
+    is_valid
+        .then_some(name)
+        .ok_or(sentence!("a command has a name like a user name, such as deploy"))
 }
 
 /// A group, a meeting service or a language as it is stored, or what is wrong with it.
-pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, String> {
+pub(super) fn tidied(change: TeamChange, message_id: &str) -> Result<TeamChange, RefusedRequest> {
+    let invalid = |reason| RequestError::InvalidField { message_id: message_id.into(), reason };
     Ok(match change {
         TeamChange::Group { members, .. } if members.len() > GROUP_MEMBERS_MAX => {
-            return Err(format!("a group has at most {GROUP_MEMBERS_MAX} members"));
+            let text = text!("a group has at most {count} members", count = GROUP_MEMBERS_MAX);
+            return Err(text.invalid(message_id));
         }
         TeamChange::Group { name, members } => {
             let name = keyword(&name).trim_start_matches('@').to_string();
             if !Name::is_valid(&name) || [CHANNEL, HERE].contains(&&*name) {
-                return Err(
+                let text = text!(
                     "a group has a name like a user name, such as on-call, and not channel or here"
-                        .into(),
                 );
+                return Err(text.invalid(message_id));
             }
             TeamChange::Group { name, members }
         }
-        TeamChange::Meeting { url } => TeamChange::Meeting {
-            url: meeting_url(&url).map_err(|it| format!("the meeting service {it}"))?,
-        },
+        TeamChange::Meeting { url } => {
+            let text = text!(
+                "the meeting service needs an address such as https://meet.example.org/, to which the name of a meeting can be appended"
+            );
+            let refused = |fault| invalid(format!("the meeting service {fault}")).saying(text);
+            TeamChange::Meeting { url: meeting_url(&url).map_err(refused)? }
+        }
         TeamChange::Language { language } => {
-            check_tag(&language)?;
+            check_tag(&language).map_err(invalid)?;
             TeamChange::Language { language }
         }
         change => change,
@@ -141,7 +159,6 @@ pub(crate) fn open_invitation(
     request: Request,
     join: &ClientJoin,
 ) -> Result<Option<TokenId>, RefusedRequest> {
-    const SETTING: &str = " (--accounts-max)";
     let Request { user, msg, step, .. } = request;
     let token = join.password.as_deref().filter(|_| !names_address(msg)).and_then(Token::parse);
     let id = token.map(|token| token.id());
@@ -151,19 +168,16 @@ pub(crate) fn open_invitation(
         return Ok(None);
     }
     check_name(msg, "user name", user)?;
-    let reason = if core.settings.passwords == Passwords::No {
-        NO_PASSWORDS
+    let (text, advice) = if core.settings.passwords == Passwords::No {
+        (RefusalText::fixed(NO_PASSWORDS), "")
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
-        "this name is taken; choose another one"
+        (text!("this name is taken; choose another one"), "")
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
-        &format!("another account would exceed the limit of this chat{SETTING}")
+        (text!("another account would exceed the limit of this chat"), " (--accounts-max)")
     } else {
         return Ok(id);
     };
-    Err(RequestError::ChangeRefused {
-        message_id: msg.message_id.clone(),
-        reason: reason.into(),
-        later: false,
-    }
-    .advising(&[SETTING]))
+    let (message_id, reason) = (msg.message_id.clone(), format!("{text}{advice}"));
+    let error = RequestError::ChangeRefused { message_id, reason, later: false };
+    Err(error.advising(&[advice]).saying(text))
 }

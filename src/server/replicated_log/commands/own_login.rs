@@ -20,8 +20,9 @@ use crate::domain::content::{
     AccountContent, Devices, NewToken, OwnLogin, Position, Release, Role,
 };
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::check_id;
-use crate::domain::{Kind, Message, RequestError, TokenId};
+use crate::domain::{Kind, Message, RefusedRequest, TokenId};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
@@ -152,17 +153,18 @@ fn check_space(
     log: &LogReplica,
     account: &Account,
     msg: &Message,
-) -> Result<(), RequestError> {
-    let reason = if let Some(old) = log.member_before(LASTING_SINCE) {
-        format!(
-            "a persistent login needs a newer version on all servers; {old} is not upgraded yet"
+) -> Result<(), RefusedRequest> {
+    let text = if let Some(server) = log.member_before(LASTING_SINCE) {
+        text!(
+            "a persistent login needs a newer version on all servers; {server} is not upgraded yet",
+            server
         )
     } else if account.count_tokens(storage.log_time_ms()) >= LASTING_MAX {
-        format!("this account has {LASTING_MAX} tokens; an admin can revoke some")
+        text!("this account has {count} tokens; an admin can revoke some", count = LASTING_MAX)
     } else {
         return Ok(());
     };
-    Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
+    Err(text.no_change(&msg.message_id))
 }
 
 /// The change that makes the token `id` valid for `lasts_ms` from now.

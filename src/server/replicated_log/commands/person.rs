@@ -6,9 +6,10 @@ use super::{
     Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, must_have_account,
 };
 use crate::domain::content::{Naming, Profile};
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::visible::visible;
-use crate::domain::{Kind, Message, RequestError};
+use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
@@ -34,13 +35,15 @@ pub(super) fn one_line(
     what: &str,
     text: &str,
     bytes_max: usize,
-) -> Result<String, RequestError> {
+) -> Result<String, RefusedRequest> {
     let line: String = text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect();
     if line.len() > bytes_max || visible(&line) != line {
-        return Err(invalid(
-            msg,
-            &format!("{what} has at most {bytes_max} bytes, and no control character"),
-        ));
+        let reason = format!("{what} has at most {bytes_max} bytes, and no control character");
+        let text = text!(
+            "this text can have at most {count} bytes, and no control character",
+            count = bytes_max
+        );
+        return Err(invalid(msg, &reason).saying(text));
     }
     Ok(line)
 }

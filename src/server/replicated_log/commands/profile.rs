@@ -7,6 +7,7 @@ use super::{
 };
 use crate::domain::content::home::CardChange;
 use crate::domain::input::language::check_tag;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::chat_state::people::cards::zone_named;
@@ -46,8 +47,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         if hours.from == hours.to {
             hours.zone.clear();
         } else if hours.from.max(hours.to) >= DAY_MINUTES || zone_named(&hours.zone).is_none() {
-            let reason = "quiet hours need minutes below 1440, and a zone such as Europe/Berlin";
-            return Err(invalid(msg, reason).into());
+            let text =
+                text!("quiet hours need minutes below 1440, and a zone such as Europe/Berlin");
+            return Err(text.invalid(&msg.message_id).into());
         }
     }
     for tag in change.language.iter().chain(&change.browser_language) {

@@ -15,8 +15,9 @@ use super::join::resume;
 use super::{Committed, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Kind, Message, RequestError};
+use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
@@ -111,7 +112,7 @@ impl Core {
     }
 }
 
-fn taken(msg: &Message) -> RequestError {
-    let reason = "the name is taken, or yours is that of an account; choose another".into();
-    RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
+fn taken(msg: &Message) -> RefusedRequest {
+    text!("the name is taken, or yours is that of an account; choose another")
+        .no_change(&msg.message_id)
 }

@@ -4,8 +4,9 @@ use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
 use crate::domain::content::membership::RoomChange;
 use crate::domain::input::name::readable;
-use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::domain::{Message, RefusedRequest, RequestError};
+use crate::domain::refusal_text::text;
+use crate::domain::request_checks::{check_id, check_name, parse};
+use crate::domain::{Message, RefusedRequest};
 use crate::server::chat_state::Denial;
 use crate::server::core::Request;
 use crate::server::replicated_log::keep_while_used;
@@ -40,7 +41,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         (true, _, Some(title)) => {
             free_name(title, |id| exists(id) || storage.rooms.mistaken_for(id).is_some())
         }
-        (true, _, None) => return Err(invalid(msg, "a new room needs a title").into()),
+        (true, _, None) => {
+            return Err(text!("a new room needs a title").invalid(&msg.message_id).into());
+        }
         (false, ..) => {
             check_name(msg, "room name", &msg.room_id)?;
             let known = Some(msg.room_id.clone()).filter(|it| change.leave || exists(it));
@@ -49,8 +52,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     let most = core.config.limits.rooms_max;
     if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
-        let reason = format!("{most} rooms have a title or an access list");
-        return Err(RefusedRequest::limit(&msg.message_id, reason, "--rooms-max").into());
+        let text = text!("{count} rooms have a title or an access list", count = most);
+        return Err(RefusedRequest::limit(&msg.message_id, text, "--rooms-max").into());
     }
     let entry = request.entry(&change).in_room(room_id);
     if change.is_new {
@@ -61,7 +64,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 /// The content of `msg`, as the log gets it.
-fn checked_change(msg: &Message) -> Result<RoomChange, RequestError> {
+fn checked_change(msg: &Message) -> Result<RoomChange, RefusedRequest> {
     let (asked, is_new) = (parse::<RoomChange>(msg)?, msg.room_id.is_empty());
     if asked.leave {
         return Ok(RoomChange { leave: true, ..RoomChange::default() });

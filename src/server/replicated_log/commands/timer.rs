@@ -3,7 +3,7 @@
 use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account};
 use crate::domain::content::timer::{Purpose, TimerList, TimerRequest};
 use crate::domain::ids::partner;
-use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::request_checks::{check_id, parse};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
@@ -13,7 +13,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
     let (asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
-    asked.fault().map_or(Ok(()), |it| Err(invalid(msg, &it)))?;
+    asked.fault().map_or(Ok(()), |text| Err(text.invalid(&msg.message_id)))?;
     if asked.is_quoting() {
         engine.must_take_quotations(msg)?;
     }

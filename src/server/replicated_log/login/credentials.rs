@@ -4,8 +4,8 @@ use super::password::Proof;
 use super::validity::token_time_ms;
 use crate::domain::content::ClientJoin;
 use crate::domain::content::login::Passwords;
-use crate::domain::request_checks::invalid;
-use crate::domain::secret::password_fault;
+use crate::domain::refusal_text::{sentence, text};
+use crate::domain::secret::password_refusal;
 use crate::domain::{Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
@@ -19,7 +19,9 @@ const PASSWORD_BYTES_MAX: usize = 1024;
 
 const PASSWORDS_OFF: [&str; 2] = [
     "PASSWORDS_OFF",
-    "passwords are turned off; sign on in the chat page, and make a token there for other clients",
+    sentence!(
+        "passwords are turned off; sign on in the chat page, and make a token there for other clients"
+    ),
 ];
 
 /// Whether the session of `request` has logged in before, in a way that this server honours.
@@ -77,8 +79,8 @@ pub(super) fn passwords_of<'a>(
 ) -> Result<(&'a str, Option<&'a str>), RefusedRequest> {
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
-    if let Some(fault) = chosen.and_then(password_fault) {
-        return Err(invalid(msg, &fault).into());
+    if let Some(fault) = chosen.and_then(password_refusal) {
+        return Err(fault.invalid(&msg.message_id).into());
     }
     let (password, new_password) = match chosen {
         None if is_invited => {
@@ -89,9 +91,8 @@ pub(super) fn passwords_of<'a>(
         None => (given, None),
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
-        return Err(
-            invalid(msg, &format!("a password has at most {PASSWORD_BYTES_MAX} bytes")).into()
-        );
+        let text = text!("a password has at most {count} bytes", count = PASSWORD_BYTES_MAX);
+        return Err(text.invalid(&msg.message_id).into());
     }
     Ok((password, new_password))
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::too_many;
 use crate::domain::content::login::{FactorSecret, NewFactor, Passwords, SecondFactor};
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::sentence;
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Message, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
@@ -26,11 +27,15 @@ const RECOVERY_CHARS_MIN: usize = 20;
 
 const CODE_NEEDED: [&str; 2] = [
     "CODE_NEEDED",
-    "this account has a second factor; log in to the chat page, and make a token there for this client",
+    sentence!(
+        "this account has a second factor; log in to the chat page, and make a token there for this client"
+    ),
 ];
-const FACTOR_NEEDED: [&str; 2] =
-    ["FACTOR_NEEDED", "this account must have a second factor; the chat page sets one up"];
-const WRONG_CODE: [&str; 2] = ["WRONG_CODE", "the code is wrong, or was used before"];
+const FACTOR_NEEDED: [&str; 2] = [
+    "FACTOR_NEEDED",
+    sentence!("this account must have a second factor; the chat page sets one up"),
+];
+const WRONG_CODE: [&str; 2] = ["WRONG_CODE", sentence!("the code is wrong, or was used before")];
 
 fn refusal(msg: &Message, words: &'static [&str; 2]) -> Blocked {
     Blocked::RefuseAs(RequestError::WrongPassword { message_id: msg.message_id.clone() }, words)

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::proof::key_of;
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Key, Kind, Message, Token, TokenId};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, USED_CODE};
@@ -25,7 +26,8 @@ use crate::server::step::Step;
 /// How long a code logs in, in milliseconds.
 const LASTS_MS: u64 = 2 * 60 * 1000;
 const LABEL: &str = "move code v1";
-const NO_CODE: Denial = Denial::Forbidden("this login cannot move to another site; log in there");
+const NO_CODE: Denial =
+    Denial::Forbidden(sentence!("this login cannot move to another site; log in there"));
 
 /// What a code says: `NAME.TOKEN-ID.UNTIL.SEAL`.
 #[derive(Debug, PartialEq, Eq)]

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Key, RequestError, Token, TokenId};
 use crate::server::chat_state::accounts::logins::Source;
 use crate::server::chat_state::accounts::ways_in::{Proof, WayIn};
@@ -19,11 +20,11 @@ pub(crate) const RECENT_MS: u64 = 10 * 60 * 1000;
 
 const PASSWORD_NEEDED: [&str; 2] = [
     "PROOF_NEEDED",
-    "this change needs your password; log in again, and repeat it within 10 minutes",
+    sentence!("this change needs your password; log in again, and repeat it within 10 minutes"),
 ];
 const SIGN_ON_NEEDED: [&str; 2] = [
     "SIGN_ON_NEEDED",
-    "this change needs a recent sign-on; sign on again, and repeat it within 10 minutes",
+    sentence!("this change needs a recent sign-on; sign on again, and repeat it within 10 minutes"),
 ];
 
 /// How a session has logged in.

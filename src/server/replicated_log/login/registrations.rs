@@ -5,9 +5,8 @@ use std::sync::Arc;
 use super::password::Proof;
 use super::{LogEngine, Login, Logins};
 use crate::domain::content::{ClientJoin, Connection, Registration};
-use crate::domain::request_checks::invalid;
-use crate::domain::secret::password_fault;
-use crate::domain::{Kind, Message, RequestError};
+use crate::domain::secret::password_refusal;
+use crate::domain::{Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::accounts::factor::WithFactor;
 use crate::server::chat_state::{ReplicatedStorage, SESSION_KEPT_MS};
 use crate::server::core::limits::Writer;
@@ -130,7 +129,7 @@ pub(crate) fn registers(
     core: &Core,
     request: Request,
     password: &str,
-) -> Result<bool, RequestError> {
+) -> Result<bool, RefusedRequest> {
     let Request { conn, msg, .. } = request;
     let registers = core.settings.is_registration_open
         && !super::by_address::names_address(msg)
@@ -138,8 +137,8 @@ pub(crate) fn registers(
         && !storage.is_erasing(&msg.sender_id)
         && storage.count_accounts() < core.config.limits.accounts_max;
     let may_be_short = !password.is_empty() && core.first_client(conn).is_some();
-    match password_fault(password) {
-        Some(fault) if registers && !may_be_short => Err(invalid(msg, &fault)),
+    match password_refusal(password) {
+        Some(fault) if registers && !may_be_short => Err(fault.invalid(&msg.message_id)),
         _ => Ok(registers),
     }
 }

@@ -6,6 +6,7 @@ use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::content::bots::Moment;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::Denial;
@@ -173,8 +174,12 @@ pub(crate) fn must_be_no_title(
     match engine.storage.rooms.mistaken_for(room_id) {
         None => Ok(()),
         Some(id) if engine.may_know(core, reader(session), id) => {
-            let reason = format!("this is or was the title of the room {id}; use that name here");
-            Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into())
+            let text = text!(
+                "this is or was the title of the room {room_id}; use that name here",
+                room_id = id
+            );
+            let message_id = msg.message_id.clone();
+            Err(text.refusal(|reason| RequestError::NotAllowed { message_id, reason }))
         }
         Some(_) => Err(Denial::NO_READER.of(msg)),
     }

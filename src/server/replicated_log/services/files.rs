@@ -8,9 +8,10 @@ use sha2::{Digest, Sha256};
 
 use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
 use crate::domain::input::quantity::size_text;
-use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::refusal_text::text;
+use crate::domain::request_checks::{check_id, parse};
 use crate::domain::ticket::Ticket;
-use crate::domain::{Index, Key, Kind, Message, RefusedRequest, RequestError};
+use crate::domain::{Index, Key, Kind, Message, RefusedRequest};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::KnownFile;
@@ -81,25 +82,19 @@ impl LocalFiles {
         };
         let (message_id, size) = (msg.message_id.clone(), size_text(upload.size));
         if upload.name.is_empty() || upload.name.len() > NAME_BYTES_MAX {
-            return Err(invalid(
-                msg,
-                &format!("the name of a file has 1 to {NAME_BYTES_MAX} bytes"),
-            )
-            .into());
+            let text = text!("the name of a file has 1 to {count} bytes", count = NAME_BYTES_MAX);
+            return Err(text.invalid(&message_id).into());
         }
         if upload.size > core.settings.file_bytes_max {
-            let reason = format!(
-                "the file has {size}, and the limit is {}",
-                size_text(core.settings.file_bytes_max)
-            );
-            return Err(RefusedRequest::limit(&message_id, reason, "--file-bytes-max").into());
+            let limit = size_text(core.settings.file_bytes_max);
+            let text = text!("the file has {size}, and the limit is {limit}", size, limit);
+            return Err(RefusedRequest::limit(&message_id, text, "--file-bytes-max").into());
         }
         if upload.size > free_bytes {
-            let reason = format!(
-                "the file has {size}, and the server's disk has room for {}",
-                size_text(free_bytes)
-            );
-            return Err(RequestError::LimitReached { message_id, reason }.into());
+            let free = size_text(free_bytes);
+            let text =
+                text!("the file has {size}, and the server's disk has room for {free}", size, free);
+            return Err(text.limit(&message_id).into());
         }
         Ok(())
     }

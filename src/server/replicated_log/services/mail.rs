@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, MailAnswer, MailRequest, MailStatus};
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Content, Kind, Message, RequestError, Token};
+use crate::domain::{Content, Kind, Message, RefusedRequest, Token};
 use crate::server::chat_state;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
@@ -97,13 +98,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             engine.may_forward(session, &msg.message_id)?;
             let from = core.conns.get(&conn).map(|it| it.addr.ip());
             if !engine.services.mail.takes_forgot(from, step.now) {
-                let reason =
-                    "too many new passwords were asked for; try again in 10 minutes".into();
-                return Err(RequestError::LimitReached {
-                    message_id: msg.message_id.clone(),
-                    reason,
-                }
-                .into());
+                let text = text!("too many new passwords were asked for; try again in 10 minutes");
+                return Err(text.limit(&msg.message_id).into());
             }
             MailEntry::Forgot { email }
         }
@@ -123,13 +119,18 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 /// The error of [`parse`] hides all about a content with an address.
-fn check_address(msg: &Message) -> Result<(), RequestError> {
+fn check_address(msg: &Message) -> Result<(), RefusedRequest> {
     #[derive(serde::Deserialize)]
     struct Field {
         email: Option<String>,
     }
     let fault = parse::<Field>(msg)?.email.and_then(|it| Email::parse(&it).err());
-    fault.map_or(Ok(()), |it| Err(invalid(msg, &it)))
+    let text = || {
+        text!(
+            "give one e-mail address, such as anna@example.org, with only ASCII characters before its @"
+        )
+    };
+    fault.map_or(Ok(()), |it| Err(invalid(msg, &it).saying(text())))
 }
 
 /// The entry for the link in a mail. `None` if `asked` would change nothing, so that a link cannot fill the log.

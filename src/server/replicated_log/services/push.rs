@@ -6,6 +6,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{Push, PushStatus};
+use crate::domain::refusal_text::{RefusalText, text};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::accounts::ways_in::WayIn;
@@ -65,10 +66,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Request { conn, session, msg, step, .. } = request;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let refused = |reason: &str| {
-        let (message_id, reason) = (msg.message_id.clone(), reason.into());
-        RequestError::ChangeRefused { message_id, reason, later: false }
-    };
+    let refused = |text: RefusalText| text.no_change(&msg.message_id);
     let entry = match parse(msg)? {
         Push::Key { .. } => {
             if let Some(key) = public_key(&engine.storage, core, msg) {
@@ -77,7 +75,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 return Ok(());
             }
             let drawn = engine.services.push.drawn.clone();
-            PushEntry::Key(drawn.ok_or_else(|| refused("this server was built without push"))?)
+            PushEntry::Key(
+                drawn.ok_or_else(|| refused(text!("this server was built without push")))?,
+            )
         }
         Push::Subscribe(to) => {
             if let Some(fault) = to.fault() {
@@ -96,16 +96,18 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
         Push::Test if !settings::push::is_enabled(engine, core) => {
-            let advice = "; ask its operator";
-            let error = refused(&format!("the chat's setting push is disabled{advice}"));
-            return Err(error.advising(&[advice]).into());
+            let (text, advice) =
+                (text!("the chat's setting push is disabled"), "; ask its operator");
+            let (message_id, reason) = (msg.message_id.clone(), format!("{text}{advice}"));
+            let error = RequestError::ChangeRefused { message_id, reason, later: false };
+            return Err(error.advising(&[advice]).saying(text).into());
         }
         Push::Test => {
             must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
             if engine.storage.pushes.of(request.user).next().is_none() {
-                return Err(refused(
-                    "none of your devices gets pushes; turn on Notifications first",
-                )
+                return Err(refused(text!(
+                    "none of your devices gets pushes; turn on Notifications first"
+                ))
                 .into());
             }
             PushEntry::Test

@@ -21,7 +21,7 @@ use crossbeam_channel::Sender;
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{SearchPage, SearchRequest};
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{Index, Kind, Message, RefusedRequest};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
@@ -195,8 +195,13 @@ fn begin_search(
         (true, false) => Reading::Typed,
         (true, true) => Reading::Strict,
     };
-    let mut query = Query::resolve(&asked.query, user, zone, reading, &ids_of)
-        .map_err(|fault| invalid(msg, &fault.to_string()))?;
+    let mut query =
+        Query::resolve(&asked.query, user, zone, reading, &ids_of).map_err(|fault| {
+            RefusedRequest {
+                text: fault.text().map(Box::new),
+                ..invalid(msg, &fault.to_string()).into()
+            }
+        })?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();
     query.rooms.retain(|room_id| engine.readable_after(core, session, room_id) < Index::MAX);

@@ -17,6 +17,7 @@ use self::recent::{Choosing, Refusals};
 use crate::domain::content::login::{SignOn, SignOnStatus};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Rejection, Verdict};
+use crate::domain::refusal_text::{sentence, text};
 use crate::domain::request_checks::invalid;
 use crate::domain::{Kind, Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::network::ConnId;
@@ -43,11 +44,13 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 /// The code and the reason with which a person is asked for a name.
 type NameNeeded = &'static [&'static str; 2];
 const NO_NAME: NameNeeded =
-    &["NAME_NEEDED", "the provider has no user name for you (claim preferred_username)"];
-const FORMER_NAME: NameNeeded = &["NAME_NEEDED", "a former account had your name"];
-const TAKEN_NAME: NameNeeded = &["NAME_NEEDED", "this name is taken"];
-const WRONG_NAME: NameNeeded =
-    &["NAME_NEEDED", "a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter"];
+    &["NAME_NEEDED", sentence!("the provider has no user name for you (claim preferred_username)")];
+const FORMER_NAME: NameNeeded = &["NAME_NEEDED", sentence!("a former account had your name")];
+const TAKEN_NAME: NameNeeded = &["NAME_NEEDED", sentence!("this name is taken")];
+const WRONG_NAME: NameNeeded = &[
+    "NAME_NEEDED",
+    sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter"),
+];
 
 /// A request for a thread, with its number.
 pub(crate) type Job = (u64, SignOn);
@@ -149,9 +152,8 @@ pub(crate) fn request(
     let refused = |reason| RequestError::NotAllowed { message_id: message_id.clone(), reason };
     let failed = |reason| RequestError::NotReady { message_id: message_id.clone(), reason };
     if engine.services.sign_on.jobs.is_none() {
-        let setting = " (--oidc-issuer)";
-        let error = refused(format!("this server has no identity provider{setting}"));
-        return Err(error.advising(&[setting]).into());
+        let (text, setting) = (text!("this server has no identity provider"), " (--oidc-issuer)");
+        return Err(refused(format!("{text}{setting}")).advising(&[setting]).saying(text).into());
     }
     let key = (message_id.clone(), token_id(&asked));
     let known = engine.services.sign_on.by_conn.remove(&conn).filter(|it| it.request == key);
@@ -179,7 +181,8 @@ pub(crate) fn request(
         }
         Some((_, Stage::Judged(Verdict::Refused(why)))) => {
             refusals.note(&asked, why.clone(), step.wall_ms);
-            return Err(refused(why.reason).advising(why.advice).into());
+            let refusal = refused(why.reason).advising(why.advice);
+            return Err(RefusedRequest { text: why.text, ..refusal }.into());
         }
         Some((_, Stage::Judged(Verdict::Failed(reason)))) => {
             refusals.note(&asked, (&reason).into(), step.wall_ms);
@@ -203,7 +206,7 @@ pub(crate) fn request(
             return Err(refusal.into());
         }
         Some((_, Stage::Applied(None, _))) => {
-            let ended = || refused("the login has ended already".into()).into();
+            let ended = || text!("the login has ended already").refusal(refused).into();
             return grant(&engine.storage, core, request, &asked).ok_or_else(ended);
         }
     };
@@ -315,8 +318,8 @@ fn entry_of(
         && signed.link.is_none()
         && storage.people.name_of_subject(&signed.identity.subject).is_none()
     {
-        let reason = format!("there are {most} accounts");
-        return Err(RefusedRequest::limit(&msg.message_id, reason, "--accounts-max"));
+        let text = text!("there are {count} accounts", count = most);
+        return Err(RefusedRequest::limit(&msg.message_id, text, "--accounts-max"));
     }
     Ok(signed)
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Answer, Handler, LogEngine, PLAIN};
 use crate::domain::content::sites::Waiting;
+use crate::domain::refusal_text::text;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::sites::directory::Class;
@@ -179,5 +180,14 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
     let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
-    Err(RefusedRequest { site_url, ..error.because(Cause::AccountElsewhere) }.into())
+    let text = match &site_url {
+        Some(url) => text!(
+            "the account {user} belongs to the site {site}; log in at {url}",
+            user,
+            site = home,
+            url
+        ),
+        None => text!("the account {user} belongs to the site {site}", user, site = home),
+    };
+    Err(RefusedRequest { site_url, ..error.because(Cause::AccountElsewhere).saying(text) }.into())
 }

@@ -122,3 +122,37 @@ fn a_read_at_a_follower_waits_for_the_leader() {
     assert_eq!(read_behind_a_slow_link(Some(Planted::ReadFromFollower)), (1, false));
     assert_eq!(read_behind_a_slow_link(None), (2, true));
 }
+
+#[test]
+fn a_change_that_the_log_refuses_has_its_text_at_the_follower() {
+    let (mut cluster, leader, alice) = client_of_follower("raft", Kind::Account);
+    let before = entries(&cluster, &leader).len();
+    let change = serde_json::json!({"kind": "role", "name": "nobody", "role": "admin"});
+    cluster.say(&alice, Message::of(Kind::Account, "").with_id("x").with_content(&change));
+    cluster.advance(300);
+    let refusal = cluster.take(&alice).into_iter().find(|msg| msg.kind() == Kind::Error).unwrap();
+    let content: serde_json::Value = refusal.content.parse().unwrap();
+    let sentence = "there is no account with this name";
+    assert_eq!(content["reason"], sentence);
+    assert_eq!(content["text"], serde_json::json!({"key": sentence, "values": {}}));
+    assert!(entries(&cluster, &leader).len() > before, "the request went through the leader");
+}
+
+#[test]
+fn a_server_without_a_majority_says_so_in_its_text() {
+    let (mut cluster, leader, _) = client_of_follower("raft", Kind::Chat);
+    let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
+    for id in IDS.into_iter().filter(|id| *id != follower) {
+        cluster.crash(id);
+    }
+    cluster.advance(4000);
+    let carol = cluster.connect(follower);
+    let hello = Message::of(Kind::ClientJoin, "carol").with_id("hello");
+    cluster.say(&carol, hello.with_content(&joining("carol")));
+    cluster.join(&carol, "den", JoinRoom::default());
+    cluster.advance(30_000);
+    let refusal = cluster.take(&carol).into_iter().find(|msg| msg.kind() == Kind::Error).unwrap();
+    let content: serde_json::Value = refusal.content.parse().unwrap();
+    assert!(content["reason"].as_str().unwrap().contains("no majority"), "{content}");
+    assert!(content["text"]["key"].as_str().unwrap().starts_with("too few servers"), "{content}");
+}

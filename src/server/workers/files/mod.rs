@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use super::Shell;
 use crate::domain::content::{FileSynced, media_of};
+use crate::domain::refusal_text::sentence;
 use crate::domain::ticket::{IMPORTER, Ticket};
 use crate::domain::{Index, Key};
 use crate::gateway::web::transfer::{Download, Files, Refused};
@@ -99,7 +100,11 @@ impl Files for Shell {
 }
 
 fn gone() -> Refused {
-    (404, "This file was deleted, or its link has expired. Open it again in the chat.".into())
+    (
+        404,
+        sentence!("This file was deleted, or its link has expired. Open it again in the chat.")
+            .into(),
+    )
 }
 
 impl Files for FileService<'_> {
@@ -139,7 +144,7 @@ impl Files for FileService<'_> {
         let _held = self.hold(file);
         let prepare = |it: &Cache| it.prepare_upload(self.cluster(), file, size);
         self.cache.map_or(Ok(()), prepare).map_err(unstored)?;
-        let full = || (507, "The server's disk is full.".to_string());
+        let full = || (507, sentence!("The server's disk is full.").to_string());
         if size > self.folder.free_bytes() {
             return Err(full());
         }
@@ -168,7 +173,7 @@ impl Files for FileService<'_> {
             }
         });
         stored.unwrap_or_else(|| {
-            Err((503, "A majority of the servers cannot store the file now.".into()))
+            Err((503, sentence!("A majority of the servers cannot store the file now.").into()))
         })
     }
 
@@ -235,7 +240,7 @@ impl FileService<'_> {
 
     /// The ticket in `path`, and the name of the file. For a client, waits until this server knows the file.
     fn ticket<'a>(&self, path: &'a str) -> Result<(Ticket<'a>, String), Refused> {
-        let not_ready = || (503, "This server is catching up.".to_string());
+        let not_ready = || (503, sentence!("This server is catching up.").to_string());
         if self.look(|engine, _| engine.log.cluster_id().is_none()) {
             return Err(not_ready());
         }

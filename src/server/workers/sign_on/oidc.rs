@@ -205,10 +205,10 @@ impl Provider {
                 identity_in(&all).or_else(|refusal| of_token.or(Err(refusal)))
             }
             // The code is used up, so no other server can do better.
-            (Err(fault), Err(Verdict::Refused(Rejection { reason, found, advice }))) => {
+            (Err(fault), Err(Verdict::Refused(Rejection { reason, found, advice, text }))) => {
                 let reason =
                     format!("there is no user info ({fault}), and by the ID token {reason}");
-                Err(refused(Rejection { reason, found, advice }))
+                Err(refused(Rejection { reason, found, advice, text }))
             }
             (Err(_), of_token) => of_token,
         }

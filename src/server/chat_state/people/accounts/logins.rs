@@ -13,6 +13,7 @@ use crate::domain::content::login::{Meaning, Passwords};
 use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Subject};
+use crate::domain::refusal_text::sentence;
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::people::People;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
@@ -21,18 +22,22 @@ use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 /// The most tokens of an account from each [`Source`]. A further sign-on replaces the one that ends first.
 const OF_SOURCE_MAX: usize = 25;
 
-const NAME_TAKEN: Denial = Denial::SignOn(
-    "another account has your name; ask an admin for an invitation, or if you have its password, log in and link it",
-);
-const FORMER_NAME: Denial =
-    Denial::SignOn("a former account had your name; sign on again, and choose another one");
-const OTHER_ACCOUNT: Denial =
-    Denial::SignOn("you have another account here already; an admin must remove that one first");
+const NAME_TAKEN: Denial = Denial::SignOn(sentence!(
+    "another account has your name; ask an admin for an invitation, or if you have its password, log in and link it"
+));
+const FORMER_NAME: Denial = Denial::SignOn(sentence!(
+    "a former account had your name; sign on again, and choose another one"
+));
+const OTHER_ACCOUNT: Denial = Denial::SignOn(sentence!(
+    "you have another account here already; an admin must remove that one first"
+));
 const NO_LINK: Denial =
-    Denial::SignOn("the invitation or the permission to link that account has ended");
-const HAS_FACTOR: Denial = Denial::SignOn("an admin must reset the account's second factor first");
-pub(crate) const USED_CODE: Denial = Denial::Forbidden("this code was used already; log in");
-const DISABLED: Denial = Denial::SignOn("your account is disabled");
+    Denial::SignOn(sentence!("the invitation or the permission to link that account has ended"));
+const HAS_FACTOR: Denial =
+    Denial::SignOn(sentence!("an admin must reset the account's second factor first"));
+pub(crate) const USED_CODE: Denial =
+    Denial::Forbidden(sentence!("this code was used already; log in"));
+const DISABLED: Denial = Denial::SignOn(sentence!("your account is disabled"));
 
 /// What ties an account to the provider.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -118,6 +118,7 @@ pub(super) fn check(
             reason,
             found: format!("Issuer: {issuer}. Audience: {audience}."),
             advice: &[],
+            text: None,
         });
     }
     Ok(None)

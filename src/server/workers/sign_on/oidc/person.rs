@@ -9,6 +9,7 @@ use crate::domain::content::Profile;
 use crate::domain::ids::Name;
 use crate::domain::input::name::has_uncertain_reading;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Subject, is_same_group};
+use crate::domain::refusal_text::text;
 use crate::domain::visible::visible;
 
 const SUBJECT_BYTES_MAX: usize = 255;
@@ -36,6 +37,7 @@ pub(super) fn identity_in(
             reason,
             found: format!("Who: {who}. Groups: {groups}. Claims: {}.", listed(&names)),
             advice: &[CLAIM_SETTINGS, GROUPS_SETTING, DOMAINS_SETTING],
+            text: Some(text!("this chat is not open to you").into()),
         }
     })?;
     Ok(Identity {
