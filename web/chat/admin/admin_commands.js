@@ -4,7 +4,7 @@ import { resolve } from "../model/names.js";
 import { ask } from "../model/state.js";
 import { confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { t } from "../text/language.js";
+import { t, tc } from "../text/language.js";
 
 /** @param {import("./admin.js").Administration} admin */
 export async function commandsView(admin) {
@@ -12,7 +12,8 @@ export async function commandsView(admin) {
   const commands = new Map(Object.entries((await ask("HOME")).commands ?? {}));
   /** @param {string} name @param {string} placeholder @param {boolean} required */
   const field = (name, placeholder, required) => element("input", { name, placeholder, required, autocomplete: "off", autocapitalize: "none" });
-  const [command, bot, about] = [field("command", "/deploy", true), field("bot", "butler", true), field("hint", t("deploy a version"), false)];
+  const examples = { command: tc("example of a command, in a-z", "/deploy"), bot: tc("example of a user name, in a-z", "butler") };
+  const [command, bot, about] = [field("command", examples.command, true), field("bot", examples.bot, true), field("hint", t("deploy a version"), false)];
   const add = form({ name: "command", verb: t("Give the command"), className: "primary" }, [labelled(t("Command"), command), labelled(t("Bot"), bot), labelled(t("What it does"), about)], async () => {
     const name = command.value.trim().replace(/^\//, "").toLowerCase();
     const [{ ids = [] } = {}] = await resolve("person", [bot.value.trim().replace(/^@/, "")]);

@@ -6,7 +6,7 @@ import { ask } from "../model/state.js";
 import { confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { pictureOf } from "../widgets/own_emoji.js";
-import { t } from "../text/language.js";
+import { t, tc } from "../text/language.js";
 
 const PIXELS = 128;
 const BYTES_MAX = 512 * 1024;
@@ -28,7 +28,7 @@ async function small(file) {
 export function emojiView(admin) {
   /** @type {(name: string, file: number) => Promise<void>} */
   const change = (name, file) => ask("TEAM", { kind: "emoji", name, file }).then(() => admin.showEmoji());
-  const name = element("input", { name: "emoji-name", required: true, autocomplete: "off", autocapitalize: "none", maxLength: 100, placeholder: "our-logo" });
+  const name = element("input", { name: "emoji-name", required: true, autocomplete: "off", autocapitalize: "none", maxLength: 100, placeholder: tc("example of an emoji's name", "our-logo") });
   const picture = element("input", { name: "picture", type: "file", accept: "image/png,image/gif,image/jpeg,image/webp", required: true });
   picture.onchange = () => {
     const words = picture.files?.[0]?.name.replace(/\.\w+$/, "").match(/[\p{Alphabetic}\p{M}\p{N}_+'-]+/gu) ?? [];

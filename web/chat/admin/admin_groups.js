@@ -9,7 +9,7 @@ import { choosePeople } from "../widgets/chooser.js";
 import { confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { rowOf } from "../widgets/paged.js";
-import { formatList, t } from "../text/language.js";
+import { formatList, t, tc } from "../text/language.js";
 
 /** @param {import("./admin.js").Administration} admin */
 export async function groupsView(admin) {
@@ -24,7 +24,7 @@ export async function groupsView(admin) {
     verb: (members) => (members.length > 0 ? t("Save the group") : groups.has(name) ? t("Remove the group") : ""),
     use: (members) => ask("TEAM", { kind: "group", name, members }).then(() => void admin.showGroups()),
   });
-  const field = element("input", { name: "group", autocomplete: "off", autocapitalize: "none", required: true, placeholder: "support" });
+  const field = element("input", { name: "group", autocomplete: "off", autocapitalize: "none", required: true, placeholder: tc("example of a group's name", "support") });
   const add = async () => {
     const name = await proposal(field.value);
     if (!name) throw new Error(t("Please choose a name with the letters a-z."));

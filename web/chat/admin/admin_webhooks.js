@@ -9,7 +9,7 @@ import { element } from "../widgets/dom.js";
 import { newWebhook } from "../session/errands.js";
 import { resolve } from "../model/names.js";
 import { isName } from "../text/text.js";
-import { formatList, t } from "../text/language.js";
+import { formatList, t, tc } from "../text/language.js";
 
 /** @typedef {import("./admin.js").Administration} Administration */
 
@@ -32,7 +32,7 @@ export async function webhooksView(admin) {
 
 function addForm(admin, rooms) {
   const field = (name, placeholder) => element("input", { name, placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: false, required: true });
-  const [sender, target] = [field("sender", "alerts"), field("room", "ops")];
+  const [sender, target] = [field("sender", tc("example of a sender", "alerts")), field("room", tc("example of a room", "ops"))];
   const names = element("datalist", { id: "webhook-rooms" }, ...[...rooms.keys()].map((id) => element("option", { value: labelOf(id) })));
   target.setAttribute("list", names.id);
   const senderNames = new NameFields(sender);

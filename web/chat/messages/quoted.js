@@ -86,7 +86,8 @@ export function questionOf(id, seq) {
     const state = root?.state === "shown" ? [root, nameOf(root.sender), ...knowledgeFor(root.text)] : [root];
     if (state.every((value, at) => value === drawn[at])) return;
     drawn = state;
-    if (root?.state === "shown") line.replaceChildren(...tParts("In reply to {{name}}: {{text}}", { name: element("bdi", {}, nameOf(root.sender)), text: element("bdi", {}, lineOf(root.text)) }));
+    const parts = root?.state === "shown" && tParts("In reply to {{name}}: {{text}}", { name: element("bdi", {}, nameOf(root.sender)), text: element("bdi", {}, lineOf(root.text)) });
+    if (parts) line.replaceChildren(...parts);
     else line.replaceChildren(root?.state === "gone" ? t("In reply to a deleted message") : t("In reply to an earlier message"));
   });
 }
