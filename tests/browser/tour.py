@@ -16,8 +16,8 @@ from tests.harness.servers import ROOT, Client, free_port
 # What people have written is Latin, so that it cannot be taken for a text of the page.
 PEOPLE = {"anna": "Anna Livia", "bruno": "Bruno Felix", "clara": "Clara Nova", "dario": "Dario Rufus", "elena": "Elena Vera"}
 TEAM, SHORT, LONG = "Officina", "Lorem ipsum", "Dolor sit amet, consectetur adipiscing elit."
-OTHER_NAMES = "orion vega lyra draco lobby servus nuntius socii signum fabia hospes icon png license"
-USERS_WORDS = re.findall(r"\w+", " ".join([*PEOPLE.values(), TEAM, SHORT, LONG, OTHER_NAMES]).lower())
+OTHER_NAMES = "orion vega lyra draco lobby servus nuntius socii signum fabia elena-vera hospes icon png license"
+USERS_WORDS = re.findall(r"[\w-]+", " ".join([*PEOPLE.values(), TEAM, SHORT, LONG, OTHER_NAMES]).lower())
 MEETING = "https://meet.example.test/"
 PICTURE = ROOT / "web/chat/icon.png"
 
