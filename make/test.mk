@@ -38,7 +38,7 @@ OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
-.PHONY: web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
+.PHONY: texts web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
@@ -85,7 +85,10 @@ test-api: build ## the HTTP API of real servers, also with the data of earlier r
 replay-test: build ## requests and commands get the answers, and have the effects, that earlier releases have recorded
 	$(PYTHON) tests.replay
 
-web-test: ## the logic of the pages, without a browser or a server (Node 20 or later)
+texts: ## list the missing and unused texts of each language, and check placeholders and plural forms (Node 20 or later)
+	@scripts/texts.py
+
+web-test: texts ## the logic of the pages, without a browser or a server (Node 20 or later)
 	node --test web/tests/*.test.js
 
 test-browser: ## the pages in Chromium, after `make build` (Debian's chromium-driver and libnss3-tools; pip install aiosmtpd http-ece)
