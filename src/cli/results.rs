@@ -30,9 +30,10 @@ pub(super) fn results(
         }
         Err(error) => return notice(&format!("not searched: {}", error.reason)),
     };
-    let SearchPage { messages, marks, next, incomplete } = page;
+    let SearchPage { messages, marks, next, incomplete, similar } = page;
     let (query, count) = (&found.asked.query, messages.len() as u64);
-    let noun = if found.asked.before.is_some() { "older result" } else { "result" };
+    let noun =
+        if found.asked.before.is_some() && similar.is_empty() { "older result" } else { "result" };
     let mut text = notice(&match count {
         0 => format!("no {noun}s for {query}"),
         _ => format!("{} for {query}, newest first:", counted(count, noun)),
@@ -40,6 +41,14 @@ pub(super) fn results(
     for (at, chat) in messages.iter().enumerate() {
         text += &line(chat, marks.get(at).map_or(&[], Vec::as_slice), reader, style);
         text += &below(chat);
+    }
+    if !similar.is_empty() {
+        text += &notice("some have only similar words; quotation marks ask for the exact ones");
+    }
+    if query.split('"').step_by(2).flat_map(str::split_whitespace).any(|term| {
+        term.strip_prefix('-').is_some_and(|word| word.starts_with(char::is_alphabetic))
+    }) {
+        text += &notice("a minus sign does not exclude a word");
     }
     if *incomplete {
         text += &notice("not all messages have been searched yet");

@@ -29,6 +29,7 @@ pub mod message;
 pub(crate) mod message_link;
 pub(crate) mod shown_names;
 pub(crate) mod sight;
+pub(crate) mod spelling;
 
 pub mod content;
 mod entry;

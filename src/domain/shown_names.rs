@@ -88,16 +88,18 @@ impl ShownNames {
         self.users.get(&key_of(name)).into_iter().flatten()
     }
 
-    /// The users with `word` in their display name, such as a first name. Accents do not count.
+    /// The users with `word` in their display name, such as a first name. Accents do not count. If nobody has it, other spellings count.
     #[cfg(feature = "replicated-log")]
-    pub(crate) fn with_word(&self, word: &str) -> impl Iterator<Item = &String> + use<'_> {
-        fn letters(key: &str) -> impl Iterator<Item = char> {
-            key.chars().filter(|c| !matches!(c, '\u{300}'..='\u{36f}'))
-        }
-        let wanted = key_of(word);
-        let has_word =
-            move |key: &str| key.split('-').any(|part| letters(part).eq(letters(&wanted)));
-        self.users.iter().filter(move |(key, _)| has_word(key)).flat_map(|(_, users)| users)
+    pub(crate) fn with_word(&self, word: &str, is_known: impl Fn(&str) -> bool) -> Vec<&String> {
+        use super::spelling::{folded, spellings};
+        let wanted = folded(&key_of(word));
+        let has_word = |key: &String| key.split('-').any(|part| part == wanted);
+        let users = |fits: &dyn Fn(&str) -> bool| -> Vec<&String> {
+            let fitting = self.users.iter().filter(|(key, _)| fits(key));
+            fitting.flat_map(|(_, users)| users).filter(|user| is_known(user)).collect()
+        };
+        let same = users(&|key| has_word(&folded(key)));
+        if same.is_empty() { users(&|key| spellings(key).iter().any(has_word)) } else { same }
     }
 
     /// The longest display name that `text` begins with. `None` if a name that `is_user` says as much: that always means its account.

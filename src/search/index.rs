@@ -5,6 +5,7 @@
 //!   messages   the room and the time      812: 3, at 14:02
 //!   spans      the latest time in each    0: 14:05
 //!   rooms      how far each is indexed    3: lobby, up to 815, dropped up to 40
+//!   vocabulary and keys: each word once, to find the similar ones
 //!   about      one row: the [`Origin`], and since when words of deleted messages are in the file
 //! ```
 //!
@@ -25,6 +26,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use indexmap::IndexMap;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Transaction, params};
 use serde::{Deserialize, Serialize};
 
@@ -32,16 +34,18 @@ use super::query::row_of;
 use crate::domain::{Index, Message};
 use crate::storage::files;
 
+mod loosened;
 mod reader;
+mod vocabulary;
 
-pub(crate) use reader::{Loaded, Order, Reader};
+pub(crate) use reader::{Loaded, Order, Reader, Scope};
 
 /// The name of the index in its folder. SQLite keeps two more files beside it.
 const FILE: &str = "index.sqlite";
 /// The name of the copy that replaces it.
 const COPY: &str = "copy.sqlite";
-/// Increase it when the tables or the [words](super::words) change. An index of another version is built again.
-const VERSION: u32 = 4;
+/// Increase it when the tables, the [words](super::words) or the stemmers change. An index of another version is built again.
+const VERSION: u32 = 5;
 /// The number of log indexes in a span. Merging the lists of a frequent beginning in one takes about 10 ms.
 const SPAN: Index = 1 << 17;
 /// The free space that the index leaves to the log, in bytes.
@@ -169,6 +173,7 @@ impl Writer {
         if is_new {
             let change = writer.db.transaction()?;
             change.execute_batch(TABLES)?;
+            change.execute_batch(vocabulary::TABLES)?;
             commit(change, &writer.about)?;
         } else {
             writer.load()?;
@@ -266,6 +271,7 @@ impl Writer {
         // The merged index is in the write-ahead log, in the file, and in the copy.
         must_have_space(&folder, 3 * fs::metadata(folder.join(FILE))?.len())?;
         db.execute("INSERT INTO words (words) VALUES ('optimize')", [])?;
+        vocabulary::erase_unused(&db)?;
         let copy = folder.join(COPY);
         let copied = files::options().write(true).create_new(true).open(&copy)?;
         db.execute("VACUUM INTO CAST(? AS TEXT)", [copy.as_os_str().as_bytes()])?;
@@ -288,6 +294,11 @@ fn tag_of(seq: Index) -> String {
     format!("{}_", seq / SPAN)
 }
 
+/// The bit that stands for the span of the index `seq`. Distant spans share one.
+fn bit_of(seq: Index) -> u64 {
+    1 << (seq / SPAN % 63)
+}
+
 /// Splits `range` at the ends of the spans, the newest first. Leaves out the parts without a message.
 fn spans(db: &Connection, range: Range<Index>) -> rusqlite::Result<Vec<Range<Index>>> {
     let mut newest = db.prepare("SELECT max(seq) FROM messages WHERE seq < ?")?;
@@ -302,19 +313,35 @@ fn spans(db: &Connection, range: Range<Index>) -> rusqlite::Result<Vec<Range<Ind
     }
 }
 
+/// Whether more than `count` rows match `condition`.
+fn has_more_rows(db: &Connection, condition: &str, count: usize) -> rusqlite::Result<bool> {
+    let sql = "SELECT 1 FROM words WHERE words MATCH ? LIMIT 1 OFFSET ?";
+    db.prepare(sql)?.exists(params![condition, count])
+}
+
 /// Adds `messages`, each with its index and the id of its room.
 fn insert(db: &Connection, mut messages: Vec<(Index, i64, &Message)>) -> rusqlite::Result<()> {
     // FTS5 writes a new segment whenever the index of a row is less than the one before.
     messages.sort_unstable_by_key(|(seq, ..)| *seq);
     let mut add_message = db.prepare("INSERT INTO messages VALUES (?, ?, ?)")?;
     let mut add_words = db.prepare("INSERT INTO words (rowid, row) VALUES (?, ?)")?;
-    let mut latest = BTreeMap::new();
+    let (mut latest, mut used) = (BTreeMap::new(), IndexMap::<String, u64>::new());
     for (seq, room, msg) in messages {
         let ms = msg.timestamp.unwrap_or(0);
         latest.entry(seq / SPAN).and_modify(|it| *it = ms.max(*it)).or_insert(ms);
         add_message.execute(params![seq, room, ms])?;
-        add_words.execute(params![seq, row_of(msg, &tag_of(seq))])?;
+        let tag = tag_of(seq);
+        let row = row_of(msg, &tag);
+        for word in row.split(' ').filter_map(|term| term.strip_prefix(&tag)) {
+            match used.get_mut(word) {
+                Some(spans) => *spans |= bit_of(seq),
+                None => _ = used.insert(word.into(), bit_of(seq)),
+            }
+        }
+        add_words.execute(params![seq, row])?;
     }
+    used.sort_unstable_keys();
+    vocabulary::add(db, used.iter().map(|(word, spans)| (word.as_str(), *spans)))?;
     let sql =
         "INSERT INTO spans VALUES (?1, ?2) ON CONFLICT DO UPDATE SET latest = max(latest, ?2)";
     latest.into_iter().try_for_each(|span| db.execute(sql, span).map(drop))

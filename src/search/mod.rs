@@ -2,13 +2,15 @@
 //!
 //! Must not know: the server, or who may read what. The index only names candidates, and its caller loads each one.
 //!
-//! Reading order: `words`, `query`, `phrase`, `mentioned`, `index`. `docs/use/search.md` describes search for users and operators.
+//! Reading order: `words`, `query`, `phrase`, `mentioned`, `similar`, `index`. `docs/use/search.md` describes search for users and operators.
 
 #[cfg(feature = "search")]
 pub(crate) mod index;
 mod mentioned;
 mod phrase;
 mod query;
+#[cfg(feature = "search")]
+mod similar;
 mod words;
 
 #[cfg(any(test, fuzzing))]

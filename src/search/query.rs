@@ -5,7 +5,7 @@
 //!    │         │       └─ filters. One without a value is left out. An invalid one counts as words,
 //!    │         │          unless the request is strict
 //!    │         └─ these whole words, in this order
-//!    └─ a word that begins so
+//!    └─ a word that begins so. After those hits come the messages with a similar word
 //! ```
 //!
 //! Every text within the limits is a query. No character of it reaches SQLite, except in [folded words](super::words) and valid names.
@@ -15,7 +15,7 @@ use jiff::tz::{Offset, TimeZone};
 
 use super::mentioned::Mentioned;
 use super::phrase::{Phrase, joined};
-use super::words::{Word, words};
+use super::words::{Word, glued, words};
 use crate::domain::content::resolve::Sought;
 use crate::domain::ids::{Name, conversation};
 use crate::domain::refusal_text::{RefusalText, sentence, text};
@@ -23,7 +23,7 @@ use crate::domain::{ChatText, Message};
 
 /// The longest query, in characters.
 const CHARS_MAX: usize = 256;
-/// The most words and names in a query. The index reads a list of messages for each.
+/// The most words and names in a query. The index reads a list of messages for each. A run of characters without spaces counts as one.
 const WORDS_MAX: usize = 32;
 /// The greatest distance of a time zone from UTC, in minutes.
 const OFFSET_MIN_MAX: i32 = 24 * 60;
@@ -70,10 +70,9 @@ impl QueryFault {
             Self::TooLong => {
                 text!("the query has more than {count} characters; shorten it", count = CHARS_MAX)
             }
-            Self::TooManyWords => text!(
-                "the query has more than {count} words (each Chinese or Japanese character is one); shorten it",
-                count = WORDS_MAX
-            ),
+            Self::TooManyWords => {
+                text!("the query has more than {count} words; shorten it", count = WORDS_MAX)
+            }
             Self::Filter(sentence) => RefusalText::fixed(sentence),
             Self::NoTimeZone => return None,
         })
@@ -84,7 +83,11 @@ impl QueryFault {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Query {
     /// All of them must occur.
-    phrases: Vec<Phrase>,
+    pub(super) phrases: Vec<Phrase>,
+    /// The words such as `c++` that must occur with their signs.
+    pub(super) signed: Vec<String>,
+    /// The number of words in the phrases, as [`WORDS_MAX`] counts them.
+    word_count: usize,
     mentioned: Mentioned,
     /// One of them must be the sender, unless there are none.
     senders: Vec<String>,
@@ -151,9 +154,12 @@ impl Query {
                 query.add_phrase(quoted, false);
             }
         }
-        let words: usize = query.phrases.iter().map(|phrase| phrase.words.len()).sum();
-        if words + query.senders.len() + query.rooms.len() > WORDS_MAX {
+        if query.word_count + query.senders.len() + query.rooms.len() > WORDS_MAX {
             return Err(QueryFault::TooManyWords);
+        }
+        if query.phrases.iter().map(|phrase| phrase.asked).sum::<usize>() > WORDS_MAX {
+            let share = WORDS_MAX / query.phrases.len();
+            query.phrases.iter_mut().for_each(|phrase| phrase.asked = phrase.asked.min(share));
         }
         Ok(query)
     }
@@ -165,11 +171,15 @@ impl Query {
     }
 
     fn add_phrase(&mut self, text: &str, may_be_open: bool) {
-        let words: Vec<String> = words(text).into_iter().map(|word| word.folded).collect();
+        let words = words(text);
+        self.word_count += words.chunk_by(|a, b| a.is_unspaced() && b.is_unspaced()).count();
+        self.signed.extend(words.iter().filter_map(Word::signed));
+        let words: Vec<String> = words.into_iter().map(|word| word.folded).collect();
         let Some(last) = words.last() else { return };
         // Nearly every message has a word that begins with one given letter.
         let is_open = may_be_open && last.chars().count() > 1;
-        self.phrases.push(Phrase { words, is_open, is_loose: may_be_open });
+        let (asked, similar) = (words.len(), Vec::new());
+        self.phrases.push(Phrase { words, is_open, is_loose: may_be_open, asked, similar });
     }
 
     /// Returns `None` if `term` is no filter.
@@ -214,7 +224,7 @@ impl Query {
     }
 
     /// What a [row](row_of) with this `tag` must match, in the language of FTS5. Empty if the query has only dates. The beginning of a word
-    /// ends with `*`.
+    /// ends with `*`. The conditions of the phrases come first.
     pub(super) fn conditions(&self, tag: &str) -> Vec<String> {
         let phrases = self.phrases.iter().map(|phrase| phrase.condition(tag, &self.mentioned));
         let any = |sign: char, names: &[String]| {
@@ -223,7 +233,13 @@ impl Query {
             (!names.is_empty()).then(|| format!("({})", names.join(" OR ")))
         };
         let has = self.has.iter().map(|it| format!("\"{tag}+{it}\""));
-        phrases.chain(has).chain(any('@', &self.senders)).chain(any('#', &self.rooms)).collect()
+        let signed = self.signed.iter().map(|word| format!("\"{tag}{word}\""));
+        phrases
+            .chain(signed)
+            .chain(has)
+            .chain(any('@', &self.senders))
+            .chain(any('#', &self.rooms))
+            .collect()
     }
 
     /// The parts of the content of `msg` that match, in order and apart. `None` if its words, sender, room or time do not match.
@@ -241,15 +257,26 @@ impl Query {
         }
         let (files, words, mut marks) = (words(files), words(msg.content.text()), Vec::new());
         let shown = self.mentioned.shown_words(msg.content.text(), &words);
+        for signed in &self.signed {
+            let is_it = |word: &&Word| word.signed().as_ref() == Some(signed);
+            words.iter().chain(&files).find(is_it)?;
+            let found = words.iter().filter(is_it).take(MARKS_MAX);
+            marks.extend(found.map(|word| (word.span.0, word.span.1 + word.signs.len())));
+        }
+        let (whole, whole_files) = (glued(&words), glued(&files));
         for phrase in &self.phrases {
             let before = marks.len();
             let windows =
                 words.windows(phrase.words.len()).chain(shown.windows(phrase.words.len()));
             let found = windows.filter(|found| phrase.matches(found));
             marks.extend(found.take(MARKS_MAX).map(|it| (it[0].span.0, it[it.len() - 1].span.1)));
-            if marks.len() == before
-                && !files.windows(phrase.words.len()).any(|it| phrase.matches(it))
-            {
+            if marks.len() == before {
+                let found = whole.windows(phrase.words.len()).filter(|found| phrase.matches(found));
+                marks.extend(found.take(MARKS_MAX).flat_map(|found| pieces_of(found, &words)));
+            }
+            let mut in_files =
+                [&files, &whole_files].into_iter().flat_map(|it| it.windows(phrase.words.len()));
+            if marks.len() == before && !in_files.any(|it| phrase.matches(it)) {
                 return None;
             }
         }
@@ -264,6 +291,15 @@ impl Query {
         marks.truncate(MARKS_MAX);
         Some(marks)
     }
+}
+
+/// The spans of those `stored` words that the [glued] words `found` consist of. So no mark covers the marks of a style.
+fn pieces_of<'a>(found: &'a [Word], stored: &'a [Word]) -> impl Iterator<Item = (usize, usize)> {
+    let first = stored.partition_point(|word| word.span.0 < found[0].span.0);
+    stored[first..]
+        .iter()
+        .map(|word| word.span)
+        .take_while(|span| span.1 <= found[found.len() - 1].span.1)
 }
 
 /// How many of `terms` belong to the first one: more than one in `from:Anna Berg`, if that is somebody's name.
@@ -321,23 +357,29 @@ fn has(msg: &Message, what: &str) -> bool {
     }
 }
 
-/// What the index stores about `msg`: `@sender`, `#room`, `+file`, `+link`, its words and their tails, each after `tag`.
+/// What the index stores about `msg`: `@sender`, `#room`, `+file`, `+link`, its words, their tails, the words with signs, and
+/// the [glued] words, each after `tag`.
 pub(super) fn row_of(msg: &Message, tag: &str) -> String {
     let mut row = format!("{tag}@{} {tag}#{}", msg.sender_id, msg.room_id);
     row.extend(HAS.into_iter().filter(|it| has(msg, it)).flat_map(|it| [" ", tag, "+", it]));
     let words = words(msg.content.text());
     row.extend(words.iter().flat_map(|word| [" ", tag, &word.folded]));
-    for (at, word) in words.iter().enumerate() {
-        for tail in word.tails() {
-            let joined = joined(&words[at..]);
-            row.extend(
-                [tail]
-                    .into_iter()
-                    .chain(joined.map(|it| &*it.folded))
-                    .flat_map(|it| [" ", tag, it]),
-            );
+    let whole = glued(&words);
+    row.extend(whole.iter().flat_map(|word| [" ", tag, &word.folded]));
+    for words in [&words, &whole] {
+        for (at, word) in words.iter().enumerate() {
+            for tail in word.tails() {
+                let joined = joined(&words[at..]);
+                row.extend(
+                    [tail]
+                        .into_iter()
+                        .chain(joined.map(|it| &*it.folded))
+                        .flat_map(|it| [" ", tag, it]),
+                );
+            }
         }
     }
+    row.extend(words.iter().filter_map(Word::signed).map(|word| format!(" {tag}{word}")));
     row
 }
 
@@ -359,6 +401,12 @@ pub(crate) fn check(text: &str) {
     let is_plain = |c: char| !c.is_ascii() || c.is_ascii_lowercase() || c.is_ascii_digit();
     let mut words = query.phrases.iter().flat_map(|phrase| &phrase.words);
     assert!(words.all(|word| !word.is_empty() && word.chars().all(is_plain)), "{query:?}");
+    #[cfg(feature = "search")]
+    query
+        .phrases
+        .iter()
+        .flat_map(|phrase| &phrase.words)
+        .for_each(|word| super::similar::check(word));
     let chat = Message::of(crate::domain::Kind::Chat, "alice").in_room("lobby");
     let marks = query.marks(&Message { content: text.into(), ..chat }, "").unwrap_or_default();
     let ends: Vec<usize> = marks.iter().flat_map(|(start, end)| [*start, *end]).collect();
@@ -422,8 +470,9 @@ mod tests {
         let fault = |text: &str, offset| Query::parse(text, "carol", offset).err();
         assert_eq!(fault(&"é".repeat(CHARS_MAX), 0), None);
         assert_eq!(fault(&"é".repeat(CHARS_MAX + 1), 0), Some(QueryFault::TooLong));
-        assert_eq!(fault(&"茶".repeat(WORDS_MAX), 0), None);
-        assert_eq!(fault(&"茶".repeat(WORDS_MAX + 1), 0), Some(QueryFault::TooManyWords));
+        assert_eq!(fault(&"茶".repeat(CHARS_MAX), 0), None);
+        assert_eq!(fault(&"茶 ".repeat(WORDS_MAX), 0), None);
+        assert_eq!(fault(&"茶 ".repeat(WORDS_MAX + 1), 0), Some(QueryFault::TooManyWords));
         assert_eq!(fault("tea", i32::MIN), Some(QueryFault::NoTimeZone));
     }
 

@@ -13,6 +13,8 @@ use unicode_properties::{GeneralCategory as Category, UnicodeGeneralCategory};
 use crate::domain::ChatText;
 use crate::domain::content::quotation::is_bare_forward;
 use crate::domain::formatting::{Format, after_ansi};
+use crate::domain::letters::is_letter;
+use crate::domain::spelling::{fold, is_accent};
 
 /// Only the beginning of a longer word counts, in bytes.
 const WORD_BYTES_MAX: usize = 100;
@@ -31,6 +33,10 @@ pub(super) struct Word {
     pub(super) span: (usize, usize),
     /// Whether a full stop or a hyphen joins it to what is before it.
     pub(super) is_joined: bool,
+    /// Whether only marks of a style are between it and the word before it, as in `**un**believable`.
+    is_glued: bool,
+    /// What follows it in `C++` or `C#`. Mostly empty.
+    pub(super) signs: &'static str,
     /// A bit for each byte of `folded` at which a capital of ASCII was.
     capitals: u128,
 }
@@ -38,6 +44,16 @@ pub(super) struct Word {
 impl Word {
     pub(super) fn moved_to(&self, span: (usize, usize)) -> Self {
         Self { span, ..self.clone() }
+    }
+
+    /// The word with its [signs](Self::signs), if it has any.
+    pub(super) fn signed(&self) -> Option<String> {
+        (!self.signs.is_empty()).then(|| format!("{}{}", self.folded, self.signs))
+    }
+
+    /// Whether it is one character of a script without spaces.
+    pub(super) fn is_unspaced(&self) -> bool {
+        self.folded.starts_with(has_no_spaces)
     }
 
     /// The rest of it from each place inside at which a reader sees a word begin.
@@ -102,13 +118,7 @@ fn class_of(c: char) -> Class {
     match c {
         'a'..='z' | 'A'..='Z' | '0'..='9' => Class::Letter,
         '\0'..='\x7f' | '\u{200b}' => Class::Separator,
-        // Accents, the points of Hebrew and Arabic, and variation selectors.
-        '\u{300}'..='\u{36f}'
-        | '\u{591}'..='\u{5bd}'
-        | '\u{5c1}'..='\u{5c2}'
-        | '\u{64b}'..='\u{65f}'
-        | '\u{fe00}'..='\u{fe0f}'
-        | '\u{e0100}'..='\u{e01ef}' => Class::Ignored,
+        _ if is_accent(c) => Class::Ignored,
         _ => match c.general_category() {
             Category::Format | Category::EnclosingMark => Class::Ignored,
             Category::NonspacingMark | Category::SpacingMark => Class::Mark,
@@ -128,23 +138,6 @@ fn has_no_spaces(c: char) -> bool {
     )
 }
 
-/// Appends `c` as a small letter. Unicode does not split a stroke or a ligature of these from its letter.
-fn fold(c: char, word: &mut String) {
-    for small in c.to_lowercase() {
-        match small {
-            'ß' => word.push_str("ss"),
-            'æ' => word.push_str("ae"),
-            'œ' => word.push_str("oe"),
-            'ø' => word.push('o'),
-            'ł' => word.push('l'),
-            'đ' => word.push('d'),
-            'ı' => word.push('i'),
-            'ς' => word.push('σ'),
-            _ => word.push(small),
-        }
-    }
-}
-
 /// The words of `content`, which may be that of a CHAT: its tags, its kind and the codes of its formatting are no words.
 pub(super) fn words(content: &str) -> Vec<Word> {
     if is_bare_forward(content) {
@@ -154,6 +147,7 @@ pub(super) fn words(content: &str) -> Vec<Word> {
     let skipped = text.as_ptr().addr() - content.as_ptr().addr();
     let mut at = content[..skipped].chars().count();
     let (mut words, mut open, mut last) = (Vec::<Word>::new(), Class::Separator, ' ');
+    let mut after_word = text;
     while let Some(c) = text.chars().next() {
         if let Some(rest) = Format::default().take_code(text).or_else(|| after_ansi(text)) {
             // A code is ASCII.
@@ -168,13 +162,23 @@ pub(super) fn words(content: &str) -> Vec<Word> {
             let class = class_of(part);
             if class == Class::Single || class == Class::Letter && open != Class::Letter {
                 let is_joined = matches!(last, '.' | '-');
-                words.push(Word { folded: String::new(), span: (at, at), is_joined, capitals: 0 });
+                let gap = &after_word[..after_word.len().saturating_sub(text.len())];
+                let is_glued = class == Class::Letter && part.is_alphabetic() && is_style(gap);
+                words.push(Word {
+                    folded: String::new(),
+                    span: (at, at),
+                    is_joined,
+                    is_glued,
+                    signs: "",
+                    capitals: 0,
+                });
             }
             if !matches!(class, Class::Mark | Class::Ignored) {
                 open = class;
             }
             let Some(word) = words.last_mut().filter(|_| open != Class::Separator) else { return };
-            word.span.1 = at + points;
+            (word.span.1, after_word) = (at + points, &text[bytes..]);
+            word.signs = if part.is_ascii_alphabetic() { signs_at(after_word) } else { "" };
             if class != Class::Ignored && word.folded.len() < WORD_BYTES_MAX {
                 word.capitals |= u128::from(part.is_ascii_uppercase()) << word.folded.len();
                 fold(part, &mut word.folded);
@@ -183,6 +187,45 @@ pub(super) fn words(content: &str) -> Vec<Word> {
         (at, text, last) = (at + points, &text[bytes..], c);
     }
     words
+}
+
+/// Whether `gap` has only marks of a style. `_` is one only beside the space without a width that the page puts inside a word.
+fn is_style(gap: &str) -> bool {
+    gap.chars().all(|c| matches!(c, '*' | '~' | '`' | '_' | '\u{200b}'))
+        && (gap.contains(['*', '~', '`']) || gap.contains('_') && gap.contains('\u{200b}'))
+}
+
+/// The [signs](Word::signs) of the word before `rest`. In `page#top` there are none.
+fn signs_at(rest: &str) -> &'static str {
+    match rest.as_bytes() {
+        [b'+', b'+', ..] => "++",
+        [b'#', next, ..] if next.is_ascii_alphanumeric() => "",
+        [b'#', ..] => "#",
+        _ => "",
+    }
+}
+
+/// `words` with each partly formatted word in one piece. Empty if there is no such word.
+pub(super) fn glued(words: &[Word]) -> Vec<Word> {
+    let mut whole = Vec::<Word>::new();
+    if !words.iter().any(|word| word.is_glued) {
+        return whole;
+    }
+    for word in words {
+        let takes = |head: &&mut Word| {
+            word.is_glued
+                && !head.is_unspaced()
+                && head.folded.ends_with(is_letter)
+                && head.folded.len() + word.folded.len() <= WORD_BYTES_MAX
+        };
+        if let Some(head) = whole.last_mut().filter(takes) {
+            head.folded.push_str(&word.folded);
+            head.span.1 = word.span.1;
+        } else {
+            whole.push(word.clone());
+        }
+    }
+    if whole.len() < words.len() { whole } else { Vec::new() }
 }
 
 /// The character that `text` begins with in the form of addresses, such as `%20` or `%C3%A9`. They never encode a letter of ASCII.

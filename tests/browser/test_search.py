@@ -64,6 +64,21 @@ class Search(Case):
         page.go(link.replace("plans", "bob+carol"))
         page.wait_for("#missing", "other people")
 
+    def test_similar_words_are_marked_and_follow_the_exact_ones(self):
+        cluster = self.cluster(["127.0.0.1"])
+        bob = self.enterContext(Client(cluster.servers[0], "bob", rooms=["plans"]))
+        say_all(bob, ["zwei Verträge", "der Mietvertrag", "ein Vertrag", "verboten: **Ver**\u200btrag"], "plans")
+        page = self.browser(cluster.url())
+        page.log_in("carol")
+        self.search(page, "Verträge", "4 results, exact words first")
+        self.assertEqual(page.texts("#results mark"), ["Verträge", "Ver", "trag", "Vertrag", "Mietvertrag"])
+        self.assertEqual(page.texts("#results .badge"), ["similar word"] * 3)
+        bob.ask("DELETE", room_id="plans", content={"target": "plans-1"})
+        page.click("#search-close")
+        page.type("#field", CONTROL + "f" + RELEASE)
+        page.wait_for("#search-state", "3 results")
+        self.search(page, "Vertrag -ein", "minus sign does not exclude")
+
     def test_a_day_of_summer_has_its_own_offset_in_winter(self):
         after_midnight_in_berlin = datetime(2026, 7, 14, 22, 25, tzinfo=UTC)
         error_ms = int((after_midnight_in_berlin - datetime.now(UTC)).total_seconds() * 1000)

@@ -156,6 +156,7 @@ fn history_checks_and_measures_each_size_and_a_wiped_server() {
     let rows = [
         ("memory after the start", 2),
         ("search: phrase", 2),
+        ("search: later part of a word", 2),
         ("further message", 1),
         ("longest acknowledgement", 1),
     ];

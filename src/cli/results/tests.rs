@@ -25,7 +25,13 @@ fn shown(page: Result<SearchPage, ErrorContent>) -> String {
 #[test]
 fn a_page_names_time_room_and_sender_and_says_how_to_go_on() {
     let messages = vec![chat("lobby", "tea?"), chat("alice+bob", "\u{1}ACTION makes tea\u{1}")];
-    let page = SearchPage { messages, marks: vec![vec![(0, 3)]], next: Some(7), incomplete: true };
+    let page = SearchPage {
+        messages,
+        marks: vec![vec![(0, 3)]],
+        next: Some(7),
+        incomplete: true,
+        ..SearchPage::default()
+    };
     let time = local(51_900_000).strftime("%Y-%m-%d %H:%M");
     let expected = format!(
         "* 2 results for tea, newest first:\n{time} #lobby bob: tea?\n{time} @bob * bob makes tea\n\

@@ -10,6 +10,7 @@ use crate::domain::content::resolve::only;
 use crate::domain::content::{People, PeopleRequest, Person};
 use crate::domain::mentions::{CHANNEL, HERE, exact, shown_mentions};
 use crate::domain::shown_names::{ShownNames, key_of};
+use crate::domain::spelling::{folded, spellings};
 use crate::domain::{Kind, Message};
 
 /// The most names in one request.
@@ -79,9 +80,10 @@ impl Directory {
     /// display name. A whole user name means that user.
     pub(super) fn complete_mention(&self, typed: &str) -> Option<(usize, Vec<String>)> {
         let (before, begun) = typed.rsplit_once('@').filter(|_| self.is_answered)?;
-        let (name, key) = (begun.to_lowercase(), key_of(begun));
+        let (name, key) = (begun.to_lowercase(), folded(&key_of(begun)));
         let is_shown = |user: &String| {
-            self.accounts.get(user).is_some_and(|shown| key_of(shown).starts_with(&key))
+            let all = self.accounts.get(user).map(|shown| spellings(&key_of(shown)));
+            all.iter().flatten().any(|spelling| spelling.starts_with(&key))
         };
         let is_whole = self.is_user(&name);
         let users = self.names().into_iter().filter(|user| {

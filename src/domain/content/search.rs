@@ -10,7 +10,7 @@ use crate::domain::message::Message;
 pub struct SearchRequest {
     /// What the user has typed: words, "phrases", `from:`, `in:`, `before:` and `after:`.
     pub query: String,
-    /// Only messages before this index: `next` of the previous page.
+    /// `next` of the previous page. With an index, the page has only messages before it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<u64>,
     /// How far the user's clock is ahead of UTC, in minutes, for the dates in the query. Default: 0.
@@ -39,6 +39,9 @@ pub struct SearchPage {
     /// For each message the parts of its content that match, in order: start and end in Unicode code points, without the end.
     #[serde(default)]
     pub marks: Vec<Vec<(usize, usize)>>,
+    /// The indexes of the messages that match only with a similar word. No later page has an exact hit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) similar: Vec<u64>,
     /// Present if there may be more messages: send it back as `before`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,

@@ -49,7 +49,12 @@ impl Indexed {
         self.writer
             .reader()
             .unwrap()
-            .search(&query, (0..before, Order::Index), || false, load)
+            .search(
+                &query,
+                &scope(Order::Index, Some(before).filter(|it| *it < Index::MAX)),
+                || false,
+                load,
+            )
             .unwrap()
     }
 
@@ -60,6 +65,10 @@ impl Indexed {
 
 fn part(room_id: &str) -> Part {
     Part { room_id: room_id.into(), ..Part::default() }
+}
+
+fn scope(order: Order, before: Option<Index>) -> Scope {
+    Scope { range: 0..Index::MAX, order, before }
 }
 
 fn indexes(page: &SearchPage) -> Vec<Index> {
@@ -119,6 +128,125 @@ fn a_word_is_found_where_a_reader_sees_it_begin() {
 }
 
 #[test]
+fn other_forms_and_spellings_are_found_in_both_directions() {
+    let pairs = "invoices invoice|studies study|running runs|Verträge Vertrag|Vertraege Vertrag|Häuser Haus|Rechnungen Rechnung|\
+        journaux journal|réservées réserver|facturas factura|reuniones reunión|canciones canción|informações informação|\
+        reuniões reunião|mensagens mensagem|الموظفون موظف|Mueller Müller|Soeren Søren|lukasz Łukasz|Aarhus Århus";
+    let pairs: Vec<_> = pairs.split('|').map(|pair| pair.split_once(' ').unwrap()).collect();
+    for pairs in [pairs.clone(), pairs.iter().map(|(a, b)| (*b, *a)).collect()] {
+        let index = Indexed::of(pairs.iter().map(|(text, _)| text));
+        for ((text, query), seq) in pairs.iter().zip(1..) {
+            assert!(index.find(query).contains(&seq), "{query} misses {text}");
+        }
+    }
+}
+
+#[test]
+fn what_people_mean_is_found_and_marked() {
+    let thai = "พรุ่งนี้เรามีประชุมเรื่องงบประมาณของโครงการใหม่ที่ห้องใหญ่ตอนบ่าย";
+    let table: [(&str, &str, &[&str]); 14] = [
+        ("Abrechnung", "Die Reisekostenabrechnung liegt da", &["Reisekostenabrechnung"]),
+        ("kosten die", "Die Reisekostenabrechnung", &["Die", "Reisekostenabrechnung"]),
+        ("Verträge kündigen", "Wartungsvertrag: Kündigung", &["Wartungsvertrag", "Kündigung"]),
+        ("rapport", "Kvartalsrapporten är klar", &["Kvartalsrapporten"]),
+        ("plan", "Projektpläne", &["Projektpläne"]),
+        ("Erneuerung", "Autoerneuerung", &["Autoerneuerung"]),
+        ("Pruefung", "Steuerprüfung", &["Steuerprüfung"]),
+        ("muell", "Müllerstraße", &["Müllerstraße"]),
+        ("e-mails", "an e-mail", &["e-mail"]),
+        ("timeouts", "SocketTimeout", &["SocketTimeout"]),
+        ("unbelievable", "**un**believable", &["un", "believable"]),
+        ("\"is unpaid\"", "it is un\u{200b}_paid_", &["is", "un", "paid"]),
+        ("c#", "C# it is", &["C#"]),
+        (thai, thai, &[thai]),
+    ];
+    for (query, text, marked) in table {
+        let page = Indexed::of([text]).page(query, Index::MAX, "");
+        let part = |(start, end): &(usize, usize)| {
+            text.chars().take(*end).skip(*start).collect::<String>()
+        };
+        assert_eq!(page.marks.concat().iter().map(part).collect::<Vec<_>>(), marked, "{query}");
+    }
+    let index =
+        Indexed::of(["Reisekostenabrechnung invoice Müller Versicherung snake_case", &thai[..120]]);
+    for query in
+        ["\"Abrechnung\"", "\"invoices\"", "\"Mueller\"", "sich", "snakecase", "invoices tea", thai]
+    {
+        assert_eq!(index.find(query), [0; 0], "{query}");
+    }
+}
+
+#[test]
+fn similar_hits_follow_all_exact_ones_and_no_page_repeats_any() {
+    let cases = [("Vertrag", "Mietvertrag"), ("c++", "plan c"), ("green teas", "greens tea")];
+    for ((query, other), exact) in cases.into_iter().cycle().zip([1, 19, 20, 21, 40, 0]) {
+        let both = format!("{query} {other}");
+        let text =
+            |number| if number % 2 == 0 && number < 2 * exact { both.as_str() } else { other };
+        let index = Indexed::at((0..85).map(|number| (1 + number * (SPAN / 16), text(number))));
+        let newest_first = index.messages.iter().rev();
+        let (exact, similar): (Vec<_>, Vec<_>) =
+            newest_first.partition(|(_, msg)| msg.content.text() == both);
+        let expected: Vec<Index> = exact.iter().chain(&similar).map(|(seq, _)| **seq).collect();
+        let (parsed, mut reader) =
+            (Query::parse(query, "alice", 0).unwrap(), index.writer.reader().unwrap());
+        for order in [Order::Index, Order::Time] {
+            let (mut found, mut next) = (Vec::new(), None);
+            while found.is_empty() || next.is_some() {
+                let load = |_: &str, seq| {
+                    Loaded::Message(index.messages[&seq].clone().into(), String::new())
+                };
+                let page = reader.search(&parsed, &scope(order, next), || false, load).unwrap();
+                let mut all = indexes(&page);
+                assert!(!all.is_empty() && all.is_sorted_by(|a, b| a > b), "{all:?}");
+                assert!(next.is_none_or(|before| all[0] < before));
+                all.sort_by_key(|seq| page.similar.contains(seq));
+                found.extend(all);
+                next = page.next;
+            }
+            assert_eq!(found, expected, "{query} {order:?}");
+        }
+    }
+}
+
+#[test]
+fn a_word_with_many_similar_ones_counts_also_where_the_index_is_not_asked_for_them() {
+    let many = ('a'..='z').map(|letter| format!("x{letter}vertrag often"));
+    let index = Indexed::of(many.chain(["rare Mietvertrag".into(), "rare".into()]));
+    assert_eq!(index.find("Vertrag rare"), [27]);
+    assert_eq!(index.find("Vertrag often").len(), 20);
+}
+
+#[test]
+fn similar_hits_respect_closed_rooms_and_the_callers_own_limit() {
+    let index = Indexed::of(["Mietvertrag", "Vertrag", "Kaufvertrag", "Vertrag"]);
+    let page = index.page("Vertrag", 4, "odd");
+    assert_eq!((indexes(&page), page.next), (vec![2], None));
+    assert_eq!(indexes(&index.page("Vertrag", 2, "")), [1]);
+}
+
+#[test]
+fn erasing_leaves_no_stem_and_no_piece_of_a_deleted_word() {
+    let mut index = Indexed::of(["Quokkazucht Mietvertrag", "Mietvertrag"]);
+    let folder = index.folder.path().join("search");
+    assert_eq!(index.find("zucht"), [1]);
+    index.writer.write(&[Part { deleted: vec![1], ..part("odd") }], 7).unwrap();
+    let traces = || ["uokka", "okk", "kaz", "uch"].map(|trace| has(&folder, trace));
+    assert_eq!(traces(), [true; 4]);
+    index.writer = index.writer.erase().unwrap();
+    assert_eq!((traces(), index.find("vertrag")), ([false; 4], vec![2]));
+}
+
+#[test]
+fn an_index_of_another_version_is_not_used() {
+    let Indexed { folder, mut writer, .. } = Indexed::of(["tea"]);
+    writer.about.version = VERSION - 1;
+    commit(writer.db.transaction().unwrap(), &writer.about).unwrap();
+    let opened = Writer::open(&folder.path().join("search"), "disk");
+    assert!(matches!(opened, Err(IndexError::Unfit(_))), "{opened:?}");
+}
+
+#[test]
 fn any_text_is_a_query_and_the_index_agrees_with_the_marks() {
     let pieces = "\"|*|-|^|:|(|)|'|;|\0| | | |NEAR|AND|OR|NOT|te|a|Tée|ß|東|が|🎉|\u{301}|\x03|\x01|from:|in:|@|#|bob|odd|row:|{|+";
     let pieces: Vec<&str> = pieces.split('|').collect();
@@ -133,7 +261,9 @@ fn any_text_is_a_query_and_the_index_agrees_with_the_marks() {
         let query = Query::parse(&text, "alice", 0).unwrap();
         let matching =
             index.messages.iter().rev().filter(|(_, msg)| query.marks(msg, "").is_some());
-        assert_eq!(index.find(&text), matching.map(|it| *it.0).collect::<Vec<_>>(), "{text:?}");
+        let page = index.page(&text, Index::MAX, "");
+        let exact = indexes(&page).into_iter().filter(|seq| !page.similar.contains(seq));
+        assert!(exact.eq(matching.map(|it| *it.0)), "{text:?}");
     }
 }
 
@@ -180,11 +310,11 @@ fn a_search_ends_when_its_time_is_over() {
     let query = Query::parse("tea", "alice", 0).unwrap();
     let mut reader = index.writer.reader().unwrap();
     let page =
-        reader.search(&query, (0..1000, Order::Index), || true, |_, _| Loaded::Gone).unwrap();
+        reader.search(&query, &scope(Order::Index, None), || true, |_, _| Loaded::Gone).unwrap();
     assert_eq!(page, SearchPage { incomplete: true, ..SearchPage::default() });
     assert!(
         !reader
-            .search(&query, (0..1000, Order::Index), || false, |_, _| Loaded::Gone)
+            .search(&query, &scope(Order::Index, None), || false, |_, _| Loaded::Gone)
             .unwrap()
             .incomplete
     );
@@ -255,8 +385,7 @@ fn the_pages_of_a_site_go_by_time_across_spans() {
     let (mut found, mut next) = (Vec::new(), None);
     while found.is_empty() || next.is_some() {
         let load = |_: &str, seq| Loaded::Message(chat(seq).into(), String::new());
-        let page =
-            reader.search(&query, (0..Index::MAX, Order::Time(next)), || false, load).unwrap();
+        let page = reader.search(&query, &scope(Order::Time, next), || false, load).unwrap();
         assert!(!page.messages.is_empty());
         found.extend(page.messages.iter().filter_map(|it| it.seq));
         next = page.next;

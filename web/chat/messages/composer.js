@@ -19,7 +19,7 @@ import { draftOf, keepDraft, onOtherTab } from "../model/drafts.js";
 import { people } from "../model/people.js";
 import { changed, chat } from "../model/state.js";
 import { suggest } from "../widgets/suggestions.js";
-import { folded } from "../text/text.js";
+import { hasPart } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
 
 const SUGGESTED_MAX = 8;
@@ -45,7 +45,7 @@ export async function userNames(before) {
   const [first] = typed.split(" ");
   if (first === typed || searched.first !== first) searched = { first, hasMore: people.search(first) };
   if ((await searched.hasMore) && first !== typed) await people.search(typed);
-  const found = people.find(typed).filter((one) => !typed.includes(" ") || folded(one.display_name ?? "").includes(folded(typed)));
+  const found = people.find(typed).filter((one) => !typed.includes(" ") || hasPart(one.display_name ?? "", typed));
   const groups = [...[...home.groups].map(([name, users]) => [name, tn("{{count}} member", "{{count}} members", { count: users.length })]), ...(isConversation ? [] : Object.entries(EVERYBODY))];
   const all = whole === words ? [] : groups.filter(([name]) => name.startsWith(typed)).map(([name, note]) => ({ text: exact(name), label: `@${name}`, note }));
   // After a whole name, Enter sends, unless it is also the beginning of another one.

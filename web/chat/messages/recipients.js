@@ -5,7 +5,7 @@ import { nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { conversation } from "../session/session_state.js";
 import { t } from "../text/language.js";
-import { folded } from "../text/text.js";
+import { hasPart } from "../text/text.js";
 import { element, isComposing, place } from "../widgets/dom.js";
 
 // More are found by typing.
@@ -17,7 +17,7 @@ function matching(typed, directory) {
   const exists = (/** @type {string} */ id) => !id.includes("+") || id.split("+").every((name) => people.accounts.has(name));
   const own = [...new Set([...(chat.roster?.sorted ?? []), ...chat.rooms.values()])].filter((room) => !room.whyNoWriting && !room.isVisited && exists(room.id));
   const others = directory.filter((entry) => !chat.rooms.has(entry.room_id) && !entry.private && entry.writers !== "nobody");
-  const rooms = [...own, ...others.map(({ room_id: id }) => ({ id, title: `#${labelOf(id)}` }))].filter(({ title }) => folded(title).includes(folded(typed)));
+  const rooms = [...own, ...others.map(({ room_id: id }) => ({ id, title: `#${labelOf(id)}` }))].filter(({ title }) => hasPart(title, typed));
   const talks = people.find(typed).map(({ name }) => ({ id: conversation(chat.session?.name, name), title: `@${nameOf(name)}` }));
   return new Map([...rooms, ...talks].slice(0, SHOWN_MAX).map(({ id, title }) => [id, chat.rooms.get(id)?.title ?? title]));
 }

@@ -112,7 +112,8 @@ export function markWords(parent, found) {
   if (found.length === 0) return;
   const choices = found.toSorted((a, b) => b.length - a.length).map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
   // Scripts from U+0E00 on may have no spaces between their words.
-  const pattern = new RegExp(`(?<![[\\p{L}\\p{N}]&&[\\0-\\u0dff]](?=[\\0-\\u0dff]))(${choices.join("|")})`, "v");
+  const spaced = "[[\\p{L}\\p{N}]&&[\\0-\\u0dff]]";
+  const pattern = new RegExp(`(?<!${spaced}(?=[\\0-\\u0dff]))(${choices.join("|")})(?!(?<=${spaced})${spaced})`, "v");
   for (const node of [parent, ...parent.querySelectorAll("*")].flatMap((one) => [...one.childNodes])) {
     const parts = node instanceof Text ? node.data.split(pattern) : [];
     if (parts.length > 1) node.replaceWith(...parts.map((part, at) => (at % 2 === 1 ? element("mark", {}, part) : part)));

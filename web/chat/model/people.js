@@ -4,7 +4,7 @@
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
 import { t } from "../text/language.js";
-import { folded, isName } from "../text/text.js";
+import { folded, isName, spellings } from "../text/text.js";
 
 // A request names at most this many users.
 const NAMES_MAX = 200;
@@ -109,7 +109,7 @@ class People {
     const names = new Set([...this.accounts.keys(), ...present]);
     const found = [...names].map((name) => {
       const person = this.accounts.get(name) ?? { name, online: true };
-      const text = ` ${folded(person.display_name ?? name)} ${name}`;
+      const text = ` ${spellings(person.display_name ?? name).join(` ${name}\n `)} ${name}`;
       return { person, text, rank: text.includes(` ${wanted}`) ? 0 : 1 };
     });
     return found

@@ -8,7 +8,7 @@ import { markOf, nameOf, people } from "../model/people.js";
 import { conversation, partner } from "../session/session_state.js";
 import { chat } from "../model/state.js";
 import { language, t, tc, tn } from "../text/language.js";
-import { folded, isName } from "../text/text.js";
+import { folded, isName, spellings } from "../text/text.js";
 
 const PAGE = 50;
 // A shorter text is near to too many names.
@@ -27,7 +27,8 @@ function rankOf({ names, id = "", description = "" }, words) {
   const plain = (text) => folded(text).replace(/[\s-]+/g, " ");
   const typed = plain(words);
   const tests = [(text) => text === typed, (text) => text.startsWith(typed), (text) => text.includes(typed), (text) => isNear(text, typed)];
-  return [...tests.map((test) => names.map(plain).some(test)), plain(`${description} ${id}`).includes(typed)].indexOf(true);
+  // Another spelling may be another name, so it is never the exact match.
+  return [...tests.map((test, rank) => (rank === 0 ? names : names.flatMap(spellings)).map(plain).some(test)), plain(`${description} ${id}`).includes(typed)].indexOf(true);
 }
 
 export class Finder {

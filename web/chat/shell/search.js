@@ -15,13 +15,16 @@ import { isolated } from "../text/text.js";
 // The query is sent when the user has not typed for this long.
 const PAUSE_MS = 250;
 
+// Results with only similar words follow the exact ones. Among them, `before` and `next` are this much above the index: src/search/index/reader.rs.
+const SIMILAR = 7 * 2 ** 40;
+
 // The address of results that lie over the messages, so that Back returns to them.
 export const SEARCH_HASH = "#/search";
 
 export class Search {
   // The current search: {query, isDue: a page is wanted, next, incomplete, error}.
   #search = { query: "" };
-  // By the index of their message, newest first: {room, node}.
+  // By the index of their message, in the order of the list: {room, node, offset: 0 or SIMILAR}.
   #results = new Map();
   #isAsking = false;
   #timer;
@@ -96,12 +99,15 @@ export class Search {
   async recheck() {
     if (!this.isOpen || this.#isAsking) return;
     const search = this.#search;
-    let unheard = [...this.#results].filter(([, { room }]) => !this.hooks.isHeard(room)).map(([seq]) => seq);
-    while (unheard.length > 0 && !search.isDue) {
-      const { messages, next = 0, incomplete, error } = await this.#ask(search.query, unheard[0] + 1);
-      if (search !== this.#search || error || incomplete) break;
-      for (const seq of unheard) if (seq >= next && !messages.some((chat) => chat.seq === seq)) this.remove(seq);
-      unheard = unheard.filter((seq) => seq < next);
+    for (const offset of [0, SIMILAR]) {
+      let unheard = [...this.#results].filter(([, result]) => result.offset === offset && !this.hooks.isHeard(result.room)).map(([seq]) => seq);
+      while (unheard.length > 0 && search === this.#search && !search.isDue) {
+        const { messages, next = offset, incomplete, error } = await this.#ask(search.query, offset + unheard[0] + 1);
+        if (search !== this.#search || error || incomplete) break;
+        const end = next - offset < SIMILAR ? next - offset : 0;
+        for (const seq of unheard) if (seq >= end && !messages.some((chat) => chat.seq === seq)) this.remove(seq);
+        unheard = unheard.filter((seq) => seq < end);
+      }
     }
     this.#fetch();
   }
@@ -138,27 +144,30 @@ export class Search {
     }
   }
 
-  #add({ messages, marks = [], next, incomplete, error }) {
+  #add({ messages, marks = [], similar = [], next, incomplete, error }) {
     // The results of the former query stay until now, so that the list does not flicker while the user types.
     if (!this.#search.next) {
       this.#results.clear();
       $("search-body").scrollTop = 0;
     }
     Object.assign(this.#search, { isDue: false, next, incomplete, error });
-    const nodes = messages.map((chat, at) => this.#build(chat, marks[at] ?? []));
-    for (const [at, { seq, room_id: room }] of messages.entries()) this.#results.set(seq, { room, node: nodes[at] });
+    const found = messages.map((chat, at) => {
+      const isSimilar = similar.includes(chat.seq);
+      return { seq: chat.seq, room: chat.room_id, node: this.#build(chat, marks[at] ?? [], isSimilar), offset: isSimilar ? SIMILAR : 0 };
+    });
+    for (const result of found.sort((a, b) => a.offset - b.offset)) this.#results.set(result.seq, result);
     const wasOnMore = document.activeElement === $("search-more");
     this.#draw();
-    if (wasOnMore) nodes[0]?.querySelector(".jump").focus();
+    if (wasOnMore) found[0]?.node.querySelector(".jump").focus();
   }
 
-  #build(said, marks) {
+  #build(said, marks, isSimilar) {
     const { room_id: room, seq } = said;
     const open = () => {
       for (const one of this.list.children) one.ariaCurrent = one === node ? "true" : null;
       this.hooks.jump(room, seq);
     };
-    const node = entry({ label: isolated(this.hooks.titleOf(room)), href: hashOf(room, seq), open }, quoted(said, marks));
+    const node = entry({ label: isolated(this.hooks.titleOf(room)), href: hashOf(room, seq), open, badge: isSimilar && t("similar word") }, quoted(said, marks));
     return node;
   }
 
@@ -166,9 +175,10 @@ export class Search {
     const { query, isDue, next, incomplete, error } = this.#search;
     place(this.list, [...this.#results.values()].map(({ node }) => node));
     this.list.ariaBusy = String(isDue === true);
-    $("search-state").textContent = query ? this.#state() : "";
+    const hasMinus = query.split(/["“”„]/).some((part, at) => at % 2 === 0 && /(?:^|\s)-(?:\p{L}|$)/u.test(part));
+    $("search-state").textContent = query ? [this.#state(), ...(hasMinus ? [t("A minus sign does not exclude a word.")] : [])].join(" ") : "";
     $("search-more").hidden = !(next || incomplete || error);
-    $("search-more").textContent = next && !error ? t("Show older results") : t("Search again");
+    $("search-more").textContent = !next || error ? t("Search again") : next < SIMILAR ? t("Show older results") : t("Show more results");
   }
 
   #state() {
@@ -179,6 +189,7 @@ export class Search {
     if (error) return t("Not searched: {{reason}}.", { reason: error.reason });
     if (incomplete && count === 0) return t("Nothing so far. Not all messages have been searched yet.");
     if (incomplete) return tn("{{count}} result so far. Not all messages have been searched yet.", "{{count}} results so far. Not all messages have been searched yet.", { count });
+    if (new Set([...this.#results.values()].map(({ offset }) => offset)).size > 1) return tn("{{count}} result, exact words first.", "{{count}} results, exact words first.", { count });
     if (next) return tn("{{count}} result so far, newest first.", "{{count}} results so far, newest first.", { count });
     return count > 0 ? tn("{{count}} result.", "{{count}} results, newest first.", { count }) : t("Nothing was found. Try fewer or shorter words.");
   }

@@ -26,8 +26,23 @@ export const topicOf = (text) => /^\u0001TOPIC ([^]*)\u0001$/.exec(text)?.[1];
 // A user's text inside a sentence of the page. Its direction of writing does not spread to the sentence.
 export const isolated = (text = "") => `\u2068${withoutStyles(text)}\u2069`;
 
+// Unicode does not split a stroke or a ligature of these from its letter. src/domain/spelling.rs has the same rules.
+/** @type {Record<string, string>} */
+const PLAIN = { ß: "ss", æ: "ae", œ: "oe", þ: "th", ø: "o", ł: "l", đ: "d", ð: "d", ħ: "h", ı: "i", ς: "σ" };
+/** @type {Record<string, string>} */
+const DOUBLED = { ä: "ae", ö: "oe", ø: "oe", ü: "ue", å: "aa" };
+
 /** @param {string} text @returns {string} without case, accents and invisible characters */
-export const folded = (text) => text.normalize("NFKD").replace(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, "").toLowerCase().trim();
+export const folded = (text) => text.normalize("NFKD").replace(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, "").toLowerCase().replace(/\P{ASCII}/gu, (letter) => PLAIN[letter] ?? letter).trim();
+
+/** @param {string} name @returns {string[]} the folded texts by which people look for it: muller and mueller, for Müller as for Mueller */
+export function spellings(name) {
+  const doubled = name.toLowerCase().normalize().replace(/\P{ASCII}/gu, (letter) => DOUBLED[letter] ?? letter);
+  return [folded(name), folded(doubled), folded(name).replace(/(?<=[aou])e|(?<=a)a/g, "")];
+}
+
+/** Whether `typed` is a part of `name`, in any spelling. @param {string} name @param {string} typed */
+export const hasPart = (name, typed) => spellings(name).some((spelling) => spelling.includes(folded(typed)));
 
 // Whether servers accept `text` as a name.
 export function isName(text) {

@@ -18,6 +18,8 @@ const SEARCH_GOAL: Duration = Duration::from_millis(50);
 /// Words below this rank are common, and those above the next one are rare.
 const COMMON_RANK: usize = 100;
 const RARE_RANK: usize = 10_000;
+/// Search finds the later parts of a word with this many letters.
+const LONG_WORD: usize = 9;
 
 /// The messages, how many of them are stored, and the number of requests of each kind.
 pub(super) type Stored<'a> = (&'a Corpus, u32, usize);
@@ -81,6 +83,21 @@ impl Sample<'_> {
         Some(word[..letters].into())
     }
 
+    /// A long word without its first three letters.
+    fn later_part(&self) -> Option<String> {
+        Some(self.word(|rank| self.corpus.word(rank).len() >= LONG_WORD)?[3..].into())
+    }
+
+    /// The plural of a rare word, as in English.
+    fn other_form(&self) -> Option<String> {
+        Some(format!("{}s", self.rare().filter(|word| word.ends_with(['d', 'n', 't']))?))
+    }
+
+    /// A rare word with `ue`, as if it had `ü`.
+    fn other_spelling(&self) -> Option<String> {
+        Some(self.rare().filter(|word| word.contains('u'))?.replace('u', "ue"))
+    }
+
     fn phrase(&self) -> String {
         let words: Vec<&str> =
             ranks_of(self.number).take(2).map(|it| self.corpus.word(it)).collect();
@@ -115,6 +132,14 @@ const KINDS: [Kind; 9] = [
     ("common word, in: a quiet room", QUIET_EVERY, |it| it.common_and(&it.room())),
 ];
 
+/// The kinds that find their message by a similar word. An earlier release does not find it.
+const SIMILAR_KINDS: [Kind; 4] = [
+    ("later part of a word", 1, |it| it.later_part()),
+    ("other form of a word", 1, |it| it.other_form()),
+    ("other spelling of a word", 1, |it| it.other_spelling()),
+    ("common word and other form", 1, |it| it.common_and(&it.other_form()?)),
+];
+
 /// Asks for the first page of queries of each kind.
 pub(super) fn searches(
     asker: &mut Asker,
@@ -144,18 +169,23 @@ pub(super) fn time_searches<const SERVERS: usize>(
     askers.iter_mut().try_for_each(|asker| asker.say_and_find(watch).map(drop))?;
     let (mut rng, mut incomplete) = (Rng::with_seed(size.into()), 0);
     let mut kinds = Vec::new();
-    for (kind, step, make) in KINDS {
+    // With each kind, how many of the servers must find the message.
+    let all =
+        KINDS.map(|kind| (kind, SERVERS)).into_iter().chain(SIMILAR_KINDS.map(|kind| (kind, 1)));
+    for ((kind, step, make), finders) in all {
         let mut times = [const { Vec::new() }; SERVERS];
         while times[0].len() < samples {
             watch.go_on(times[0].len() as f64 / samples as f64, || kind.into())?;
             let number = rng.u32(..size) / step * step;
             let Some(query) = make(&Sample { corpus, number }) else { continue };
-            for (asker, times) in askers.iter_mut().zip(&mut times) {
+            for (server, (asker, times)) in askers.iter_mut().zip(&mut times).enumerate() {
                 let (page, took) = asker.search(&query)?;
                 let found: Vec<u32> =
                     page.messages.iter().map(|it| corpus.check(it)).collect::<Result<_, _>>()?;
                 let is_whole = found.contains(&number) || page.next.is_some() || page.incomplete;
-                if !is_whole || !page.messages.is_sorted_by(|a, b| a.seq > b.seq) {
+                if !is_whole && server < finders
+                    || !page.messages.is_sorted_by(|a, b| a.seq > b.seq)
+                {
                     return Err(Halt::failed(format!(
                         "{query} finds {found:?}; expected: {number}, the newest first"
                     )));

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use unicode_normalization::UnicodeNormalization as _;
-
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::content::RoomList;
 use crate::domain::content::membership::Listing;
 use crate::domain::request_checks::parse;
+use crate::domain::spelling::{folded, spellings};
 use crate::server::chat_state::Overview;
 use crate::server::core::status::{ROOMS_TOLD, first_page};
 use crate::server::planted::ChatFault;
@@ -35,10 +34,13 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     Ok(())
 }
 
-/// Tells whether one of some texts contains `query`, in any case.
+/// Tells whether one of some texts contains `query`, in any case and [spelling](crate::domain::spelling).
 pub(super) fn matcher(query: &str) -> impl Fn(&[&str]) -> bool {
-    let query: String = query.trim().to_lowercase().nfc().collect();
-    move |texts| query.is_empty() || texts.iter().any(|text| text.to_lowercase().contains(&query))
+    let query = folded(query.trim());
+    move |texts| {
+        query.is_empty()
+            || texts.iter().flat_map(|text| spellings(text)).any(|text| text.contains(&query))
+    }
 }
 
 /// At least the first `most` rooms after the name `after` that `are_wanted`.

@@ -143,12 +143,8 @@ pub(crate) fn meaning(
 
 /// Whom `user` may mean by `word` in a search: the people with that first or last name, and a guest or removed account with that user name.
 pub(crate) fn called(engine: &LogEngine, user: &str, word: &str) -> Vec<String> {
-    let known = engine
-        .storage
-        .people
-        .shown()
-        .with_word(word)
-        .filter(|other| engine.storage.rights().may_know_user(user, other));
+    let is_known = |other: &str| engine.storage.rights().may_know_user(user, other);
+    let known = engine.storage.people.shown().with_word(word, is_known).into_iter();
     known.take(FOUND_MAX).cloned().chain(Name::is_valid(word).then(|| word.into())).collect()
 }
 

@@ -60,11 +60,11 @@ pub(crate) struct SearchJob {
     typist: Option<String>,
     /// The user, if the search leaves out what that one reads only as an admin.
     member: Option<String>,
-    /// The indexes that the dates and the previous page leave. They are all applied.
+    /// The indexes that the dates leave. They are all applied.
     pub(crate) range: Range<Index>,
-    /// Whether it goes by the time of writing, and not by index. Then `range` includes the previous pages.
+    /// Whether it goes by the time of writing, and not by index.
     pub(crate) is_by_time: bool,
-    /// The last message of the previous page.
+    /// `next` of the previous page.
     pub(crate) before: Option<Index>,
 }
 
@@ -153,6 +153,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let found = page.messages.into_iter().zip(page.marks).zip(readable);
     (page.messages, page.marks) =
         found.filter_map(|(found, is_readable)| (is_readable == Ok(true)).then_some(found)).unzip();
+    page.similar.retain(|seq| page.messages.iter().any(|found| found.seq == Some(*seq)));
     let answer = Message::of(Kind::Search, core.server_id.as_str());
     let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
     let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
@@ -215,8 +216,8 @@ fn begin_search(
         .before_ms
         .map_or(all, |ms| before(ms).next.max(engine.storage.imports.last_before(ms) + 1).min(all));
     let is_by_time = !engine.storage.sites.is_empty();
-    let range = query.since_ms.map_or(0, |ms| messages.oldest(End::FirstStampedSince(ms)).up_to + 1)
-        ..end.min(asked.before.filter(|_| !is_by_time).unwrap_or(end));
+    let range =
+        query.since_ms.map_or(0, |ms| messages.oldest(End::FirstStampedSince(ms)).up_to + 1)..end;
     let owner = core.conns.get(&conn).map(|known| match &known.login {
         Some(user) => (Some(user.clone()), None),
         None => (None, Some(source_of(known.addr.ip()))),

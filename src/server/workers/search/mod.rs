@@ -19,7 +19,7 @@ use super::Shell;
 use crate::domain::content::SearchPage;
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, Kind};
-use crate::search::index::{Loaded, Order, Reader};
+use crate::search::index::{Loaded, Order, Reader, Scope};
 use crate::server::chat_state::messages::Cache;
 use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
@@ -119,8 +119,8 @@ impl Search {
         begin: Instant,
     ) -> Option<SearchPage> {
         let mut range = job.range.clone();
-        let current =
-            complete.filter(|(up_to, at)| range.end <= up_to + 1 || begin < *at + LAG_MAX);
+        let end = range.end.min(job.before.filter(|_| !job.is_by_time).unwrap_or(range.end));
+        let current = complete.filter(|(up_to, at)| end <= up_to + 1 || begin < *at + LAG_MAX);
         if let Some((up_to, _)) = current {
             // The rooms are indexed one after the other. Later entries may have gaps, which the next page would skip.
             range.end = range.end.min(up_to + 1);
@@ -130,8 +130,9 @@ impl Search {
         let mut load = |room_id: &str, seq| {
             self.load(job, room_id, seq).inspect_err(|_| is_whole = false).unwrap_or(Loaded::Gone)
         };
-        let order = if job.is_by_time { Order::Time(job.before) } else { Order::Index };
-        let mut attempt = || reader.search(&job.query, (range.clone(), order), is_over, &mut load);
+        let order = if job.is_by_time { Order::Time } else { Order::Index };
+        let scope = Scope { range, order, before: job.before };
+        let mut attempt = || reader.search(&job.query, &scope, is_over, &mut load);
         // A single failed read looks like damage.
         match attempt().or_else(|_| attempt()) {
             Ok(page) => Some(SearchPage { incomplete: page.incomplete || !is_whole, ..page }),
