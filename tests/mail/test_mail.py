@@ -5,8 +5,10 @@ The leader sends one mail after the other, the most urgent and oldest first. So 
 
 import contextlib
 import http.client
+import json
 import re
 import time
+from pathlib import Path
 
 from tests.harness.browser import PASSWORD
 from tests.harness.doors import App, ask, join
@@ -19,6 +21,11 @@ from tests.push.service import write_certificate
 
 def quotes(mail):
     return re.findall(r"^> (.*)", mail.text, re.MULTILINE)
+
+
+def translated(tag, key, **values):
+    text = json.loads((Path(__file__).parents[2] / f"web/languages/{tag}.json").read_text())[key]
+    return re.sub(r"\{\{(\w+)\}\}", lambda match: values[match[1]], text)
 
 
 class Mail(MailCase):
@@ -219,6 +226,33 @@ class Mail(MailCase):
         self.does("bob", "CHAT", "lobby", "@alice later")
         self.post.wait("alice", "unread")
         self.assertEqual(len(self.post.to("bob", "unread")), 1)
+
+    def test_a_mail_is_in_the_chosen_language_or_else_the_browsers_or_else_the_teams(self):
+        self.start()
+        self.confirm("bob")
+        self.does("alice", "TEAM", kind="language", language="de-AT")
+        self.chat.operate("user", "add", "cleo", "--mail", "cleo@example.org")
+        invitation = self.post.wait("cleo", "")
+        self.assertEqual((invitation["Content-Language"], invitation["Subject"]), ("de", translated("de", "You are invited to {{team}}", team="Roundtable")))
+        self.assertIn(translated("de", "The link works once, within 7 days."), invitation.text)
+
+        self.does("bob", "PROFILE", language="tlh", browser_language="ar")
+        self.does("alice", "CHAT", "lobby", "@bob hello")
+        unread = self.post.wait("bob", "", 2)
+        subject = translated("ar", "{{count}} unread messages at {{team}}_one", team="\u2068Roundtable\u2069", count="\u20681\u2069")
+        self.assertEqual((unread["Content-Language"], unread["Subject"], quotes(unread)), ("ar", f"\u200f{subject}", ["@bob hello"]))
+        self.assertTrue(all(line.startswith(("\u200f", ">", URL)) for line in unread.text.splitlines() if line), unread.text)
+        self.does("bob", "PROFILE", language="en")
+        self.does("bob", "MAIL", kind="test")
+        self.assertEqual(self.post.wait("bob", "Test mail")["Content-Language"], "en")
+
+        self.chat.close()
+        self.assertIn('{"browser_language":"ar"}', self.chat.run("export", self.chat.folder / "n1", "bob").stdout)
+        self.chat.run("export", self.chat.folder / "n1", "--all", "--to", self.files / "all.zip")
+        self.chat = self.cluster(["127.0.0.1"])
+        self.turn_on()
+        self.chat.operate("import", "roundtable", self.files / "all.zip", "--mail-invitations")
+        self.assertEqual([self.post.wait("bob", "invited")["Content-Language"], self.post.wait("cleo", "", 2)["Content-Language"]], ["en", "de"])
 
     def test_wrong_requests_and_settings_are_refused(self):
         self.start(has_key=True)

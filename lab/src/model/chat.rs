@@ -4,6 +4,7 @@
 //! do, [`rules`] whether they may and what follows, and [`sight`] what each person gets to see.
 
 pub(crate) mod deed;
+pub(crate) mod language;
 pub(crate) mod later;
 pub(crate) mod mail;
 pub(crate) mod rules;
@@ -41,6 +42,8 @@ pub(crate) struct Person {
     pub(crate) is_disabled: bool,
     pub(crate) needs_factor: bool,
     pub(crate) status: Option<Number>,
+    /// The chosen language. After the restore of a site it may be one of several, or none.
+    pub(crate) language: BTreeMap<Number, Promise>,
     /// The messages that the person has saved.
     pub(crate) saved: BTreeMap<Number, Promise>,
     /// The messages that have mentioned the person.
@@ -134,13 +137,14 @@ pub(crate) fn partners(place: &str) -> Option<[&str; 2]> {
 
 impl Chat {
     pub(crate) fn add_person(&mut self, name: &str, role: Role, home: Site) {
-        let (saved, inbox) = Default::default();
+        let (language, saved, inbox) = Default::default();
         let person = Person {
             home,
             role,
             is_disabled: false,
             needs_factor: false,
             status: None,
+            language,
             saved,
             inbox,
         };

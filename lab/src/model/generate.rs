@@ -85,7 +85,7 @@ impl Sort {
                 if ASIDE.contains(&verb)
                     || WOVEN.contains(&verb)
                     || MAIL.contains(&verb)
-                    || matches!(verb, Verb::Quote | Verb::ForwardCopy) =>
+                    || matches!(verb, Verb::Quote | Verb::ForwardCopy | Verb::SetLanguage) =>
             {
                 (0, false)
             }
@@ -175,6 +175,9 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
         add_quotations(&mut actions, stage, &mut stream(seed, "quotations", 0));
     }
     add_copies(&mut actions, stage, &mut stream(seed, "copies", 0));
+    if focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(Verb::SetLanguage).name()) {
+        generator.add_languages(&mut actions);
+    }
     Story { stage, seed, actions }
 }
 
@@ -293,6 +296,14 @@ impl Generator {
         }
     }
 
+    /// They are drawn last, so that a seed keeps the rest of its history.
+    fn add_languages(&mut self, actions: &mut Vec<Action>) {
+        for number in 0..2 {
+            let (at, sort) = (self.rng.usize(..actions.len()), Sort::Deed(Verb::SetLanguage));
+            actions.splice(at..at, (0..ATTEMPTS).find_map(|_| self.action(sort, number, true)));
+        }
+    }
+
     /// If it `is_fair`, the action is allowed and changes something. Otherwise it may be anything.
     fn action(&mut self, sort: Sort, number: Number, is_fair: bool) -> Option<Action> {
         let verb = match sort {
@@ -348,6 +359,7 @@ impl Generator {
             Verb::Pin => Deed::Pin(old?, on),
             Verb::Save => Deed::Save(old?, on),
             Verb::MarkRead => Deed::MarkRead(room),
+            Verb::SetLanguage => Deed::SetLanguage(new),
             Verb::SetStatus => Deed::SetStatus(new),
             Verb::SetTimer => {
                 Deed::SetTimer(if who == whom { conversation(who, who) } else { place }, new)

@@ -332,6 +332,9 @@ impl View {
                 each(&content["groups"][GROUP]).for_each(|it| self.add(way, it, GROUP.into()));
                 self.items
                     .extend(content.get("meeting").map(|it| ((way, "meeting".into()), it.clone())));
+                if !text(&content["language"]).is_empty() {
+                    self.add(Way::Language, &content["language"], Value::Null);
+                }
             }
             Way::Directory => {
                 for it in each(&content["rooms"]) {

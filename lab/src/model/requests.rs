@@ -6,6 +6,7 @@ mod kinds;
 use serde_json::{Value, json};
 
 use super::chat::deed::Deed;
+use super::chat::language::language_of;
 use super::chat::later::{GROUP, meeting_of};
 use super::chat::mail::address_of;
 use super::chat::sight::file_of;
@@ -79,6 +80,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         Deed::Pin(_, on) => ("PIN", json!({"index": index, "remove": !on})),
         Deed::Save(_, on) => ("MARK", json!({"mark": "saved", "index": index, "remove": !on})),
         Deed::MarkRead(_) => ("READ", json!({"until": 1_u64 << 50})),
+        Deed::SetLanguage(version) => ("PROFILE", json!({"language": language_of(*version)})),
         Deed::SetStatus(version) => ("PROFILE", json!({"status": format!("v{version}")})),
         Deed::SetTimer(place, it) => {
             let what = if partners(place) == Some([who; 2]) { "reminder" } else { "message" };

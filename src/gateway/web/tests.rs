@@ -173,6 +173,25 @@ fn a_file_is_compressed_for_a_client_that_accepts_it() {
 }
 
 #[test]
+fn the_page_names_its_languages_and_a_browser_keeps_their_compressed_files() {
+    let page = answer(&get("/", ""));
+    let tags = page.split("data-languages=\"").nth(1).unwrap().split('"').next().unwrap();
+    assert!(["de", "en"].iter().all(|tag| tags.split(' ').any(|known| known == *tag)), "{tags}");
+    let version = page.split('"').find_map(|part| part.strip_suffix("/chat/bundle.js")).unwrap();
+    let request = get(&format!("/{version}/languages/de.json"), "Accept-Encoding: gzip\r\n");
+    let bytes = answer_bytes(&request);
+    let (head, body) =
+        bytes.split_at(bytes.windows(4).position(|end| end == b"\r\n\r\n").unwrap() + 4);
+    let head = str::from_utf8(head).unwrap();
+    for part in ["Content-Type: application/json", "Content-Encoding: gzip", "immutable"] {
+        assert!(head.contains(part), "{head}");
+    }
+    let texts: serde_json::Value =
+        serde_json::from_reader(flate2::read::GzDecoder::new(body)).unwrap();
+    assert!(texts["Open the chat"].is_string());
+}
+
+#[test]
 fn the_table_of_emoji_has_all_of_them_in_their_groups() {
     let table = answer(&get("/emoji/table.txt", ""));
     assert_eq!(table.matches("\n\n").count(), 9, "picker.js names the groups");
@@ -279,6 +298,10 @@ fn without_tls_only_the_page_of_the_certificate_is_served() {
         assert!(page.contains(part), "{page}");
     }
     assert!(!page.contains("--web-host") && !page.contains("href=\"/"), "{page}");
+    let arabic = plain(&get("/certificate", "Accept-Language: tlh, en;q=0.5, ar-EG;q=0.8\r\n"));
+    for part in ["Vary: Accept-Language", r#"<html lang="ar" dir="rtl">"#] {
+        assert!(arabic.contains(part) && !arabic.contains("Open the chat"), "{arabic}");
+    }
     let other_name = plain(&get("/certificate", "").replace("127.0.0.1", "localhost"));
     assert!(other_name.contains("--web-host localhost"), "{other_name}");
     assert!(plain(&get("/certificate/authority.crt", "")).ends_with("-----END CERTIFICATE-----\n"));

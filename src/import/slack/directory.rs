@@ -121,7 +121,6 @@ fn person(user: &Value, is_grid: bool) -> Person {
         .into(),
         display_name: display_name.into(),
         email: text(&profile["email"]).into(),
-        language: String::new(),
         kind,
         is_bot: is("is_bot") || is("is_app_user") || user["id"] == SLACKBOT,
         is_disabled: is("deleted") || is("is_stranger"),

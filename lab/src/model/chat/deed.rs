@@ -54,6 +54,7 @@ pub(crate) enum Deed {
     /// With the number of the address.
     InviteByMail(Name, Number),
     RemoveAddress,
+    SetLanguage(Number),
     RequireFactor(Name, bool),
     AddEmoji(Name, bool),
 }
@@ -140,7 +141,11 @@ impl Deed {
         self.new_message().or(self.target()).is_some()
             || matches!(
                 self,
-                Self::MarkRead(_) | Self::SetStatus(_) | Self::SetTimer(..) | Self::CancelTimer(_)
+                Self::MarkRead(_)
+                    | Self::SetStatus(_)
+                    | Self::SetLanguage(_)
+                    | Self::SetTimer(..)
+                    | Self::CancelTimer(_)
             )
     }
 
@@ -177,6 +182,7 @@ impl fmt::Display for Deed {
             Self::SetGroup(members) => write!(f, "makes {members:?} the group"),
             Self::MentionGroup(room, new) => write!(f, "posts m{new} for the group in {room}"),
             Self::SetMeeting(version) => write!(f, "names the meeting service v{version}"),
+            Self::SetLanguage(version) => write!(f, "chooses the language v{version}"),
             Self::SetStatus(version) => write!(f, "sets the status v{version}"),
             Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
             Self::Join(room) => write!(f, "joins {room}"),

@@ -87,7 +87,7 @@ impl Chat {
         let is_stranger = both.clone().any(|it| !self.knows(who, it));
         let is_plain = both.all(|it| self.role(it).is_some());
         match deed {
-            Deed::SetStatus(_) => verdict(self.role(who).is_some(), true),
+            Deed::SetStatus(_) | Deed::SetLanguage(_) => verdict(self.role(who).is_some(), true),
             Deed::CancelTimer(it) | Deed::FireTimer(it, _) => {
                 verdict(self.role(who).is_some() && self.timers[it].by == who, true)
             }
@@ -248,6 +248,7 @@ impl Chat {
             Deed::Save(number, true) => _ = person.saved.insert(*number, Promise::Must),
             Deed::Save(number, false) => _ = person.saved.remove(number),
             Deed::SetStatus(version) => person.status = Some(*version),
+            Deed::SetLanguage(version) => person.language = [(*version, Promise::Must)].into(),
             Deed::RequireFactor(_, on) => person.needs_factor = *on,
             Deed::AddEmoji(emoji, true) => _ = self.emoji.insert(emoji.clone()),
             Deed::AddEmoji(emoji, false) => _ = self.emoji.remove(emoji),
@@ -321,6 +322,7 @@ impl Chat {
         self.restore_timers(site, backup);
         for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
             self.mail.restore(name, &backup.mail);
+            person.restore_language(backup.people.get(name));
             person.saved.extend(backup.people.get(name).into_iter().flat_map(|it| &it.saved));
             person
                 .saved
@@ -347,7 +349,7 @@ impl Chat {
         }
     }
 
-    /// An archive lacks what people have set for themselves. An import notifies nobody.
+    /// An archive lacks what people have set for themselves, except their language. An import notifies nobody.
     pub(crate) fn export_and_import(&mut self) {
         for person in self.people.values_mut() {
             (person.status, person.saved, person.inbox) = Default::default();

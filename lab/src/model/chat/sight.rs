@@ -35,6 +35,8 @@ pub(crate) enum Way {
     Mail,
     /// How the own account logs in.
     Login,
+    /// The language of the own account.
+    Language,
     Emoji,
     /// What the page draws in place of a link to a message.
     Quotation,
@@ -117,6 +119,7 @@ impl Chat {
         }
         if !person.is_disabled {
             sight.extend(self.sight_of_timers_and_team(who));
+            sight.extend(person.own_language());
             sight.insert(
                 (Way::Login, "needs_factor".into()),
                 (Promise::Must, person.needs_factor.into()),

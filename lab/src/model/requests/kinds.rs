@@ -36,7 +36,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Pin], Deeds(&[V::Pin])),
     (&[K::Mark], Deeds(&[V::Save])),
     (&[K::Read], Deeds(&[V::MarkRead])),
-    (&[K::Profile], Deeds(&[V::SetStatus])),
+    (&[K::Profile], Deeds(&[V::SetStatus, V::SetLanguage])),
     (&[K::Room], Deeds(&[V::MakeRoom, V::Leave, V::Rename, V::Archive, V::MakePrivate])),
     (&[K::Follow], Deeds(&[V::Join])),
     (&[K::Invite], Deeds(&[V::Invite, V::Uninvite])),

@@ -69,6 +69,23 @@ fn a_removed_account_loses_its_uploads_and_can_be_erased_after_it() {
 }
 
 #[test]
+fn languages_need_the_rules_of_0_8_and_are_in_snapshots_until_an_erasure() {
+    let has_language = |state: &ReplicatedStorage| {
+        String::from_utf8(state.to_snapshot()).unwrap().matches("pt-BR").count()
+    };
+    let profile = json!({"language": "pt-BR", "browser_language": "pt-BR"});
+    let mut state = with_bob(true);
+    for (rules, count) in [("MIGRATE", 0), ("RULES_0_7", 0), ("RULES_0_8", 2)] {
+        append(&mut state, (rules, "", ""), json!({}));
+        append(&mut state, ("PROFILE", "bob", rules), profile.clone());
+        append(&mut state, ("NOOP", "n1", ""), json!({}));
+        assert_eq!(has_language(&state), count, "{rules}");
+    }
+    append(&mut state, ("ACCOUNT", "", "a"), json!({"kind": "erase", "name": "bob"}));
+    assert_eq!(has_language(&state), 0);
+}
+
+#[test]
 fn erased_reactions_pass_through_a_snapshot() {
     let mut state = with_bob(true);
     append(&mut state, ("REACT", "bob", "r"), json!({"index": 3, "emoji": "🎉"}));

@@ -28,9 +28,14 @@ fn a_person_takes_logins_marks_and_private_rooms_along() {
     world.done("bob", "MARK", "lobby", followed);
     world.say("cem", "lobby", "look, @bob");
     world.say("cem", "bob+cem", "unread");
+    world.done("bob", "PROFILE", "", json!({"language": "ja"}));
     world.agree();
     send(&mut world, "person:bob", "s0");
     world.until("the old home has let go", |it| it.texts(1, "bob+cem").is_empty());
+    assert_eq!(
+        [0, 1, 2].map(|site| &*world.state(site).account("bob").unwrap().language),
+        ["ja", "", ""]
+    );
     assert!(
         world.people["bob"]
             .heard

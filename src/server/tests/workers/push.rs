@@ -7,14 +7,16 @@ use crate::server::chat_state::push::PushKey;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::test_cluster::add_account;
 use crate::server::workers::push::{Attempt, Outcome as Answer, Pusher};
+use crate::system::languages::Language;
 
-/// The texts that a push service has taken.
+/// The texts and the headings that a push service has taken.
 #[derive(Default)]
-struct Phone(Vec<String>);
+struct Phone(Vec<String>, Vec<String>);
 
 impl Service<Pusher> for Phone {
     fn serve(&mut self, attempt: &Attempt) -> Answer {
         self.0.push(attempt.notification.text.clone());
+        self.1.push(attempt.notification.heading.clone());
         Answer::Taken
     }
 
@@ -74,6 +76,22 @@ fn each_notification_arrives_in_order_after_any_outcome_unless_the_service_refus
             pushes.subscribed.keys().all(|id| pushes.position_of(*id) >= last),
             "the progress is in the log: {story}"
         );
+    }
+}
+
+#[test]
+fn a_notification_has_its_heading_in_the_language_of_the_account() {
+    let values = [("sender", "\u{2068}eve\u{2069}"), ("room", "#one")];
+    let arabic = Language::best(["ar"]).translate("{{sender}} in {{room}}", &values);
+    assert!(!arabic.contains(" in "), "{arabic}");
+    for (tag, heading) in [("", "\u{2068}eve\u{2069} in #one"), ("ar-EG", &arabic)] {
+        let mut play = with_mentions((0, Outcome::Success));
+        let bob = play.cluster.connect("n1");
+        let login = json!({"password": "sesame", "secret": Secret::named("other device")});
+        play.ask(&bob, json!({"type": "CLIENT_JOIN", "sender_id": "bob", "content": login}));
+        play.ask(&bob, json!({"type": "PROFILE", "content": {"language": tag}}));
+        play.run_until("it is pushed", |play| !play.service.1.is_empty());
+        assert_eq!(play.service.1[0], heading);
     }
 }
 

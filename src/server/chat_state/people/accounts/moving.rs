@@ -39,6 +39,7 @@ impl Account {
     /// Ends its logins by the entry `seq`, because it has moved. The ids of its tokens stay, so that their holders learn where it is.
     pub(crate) fn give_up_logins(&mut self, seq: Index) {
         (self.verifier, self.factor, self.mail, self.keys) = Default::default();
+        (self.language, self.browser_language) = Default::default();
         (self.password_since, self.has_moved) = (seq, true);
     }
 

@@ -58,7 +58,7 @@ fn each_command_refuses_a_user_without_the_right() {
     }
     assert_eq!(
         team.done(&bob, "HOME", "", json!({})),
-        json!({"team": "", "is_new": true, "card": {}, "has_quotations": true})
+        json!({"team": "", "is_new": true, "card": {}, "language": "", "has_quotations": true})
     );
 
     let secret = team.say(&alice, "alice+carol", "psst");
@@ -80,6 +80,8 @@ fn each_command_refuses_a_user_without_the_right() {
     assert_eq!(team.refused(&bob, "PIN", "lobby", all), "NOT_ALLOWED");
     for bad in [
         json!({"status": "x".repeat(201)}),
+        json!({"language": "de\r\nBcc: x"}),
+        json!({"browser_language": "x".repeat(36)}),
         json!({"quiet_hours": {"to": 60, "zone": "Mars"}}),
         json!({"quiet_hours": {"to": 1440, "zone": "UTC"}}),
     ] {
@@ -156,6 +158,29 @@ fn marks_and_replies_to_the_room_change_what_is_unread() {
         "",
         json!({"status": "out", "quiet_hours": {"to": 60, "zone": "UTC"}}),
     );
+    team.check_states();
+}
+
+#[test]
+fn only_a_chosen_language_switches_the_rules_on_and_only_its_owner_sees_it() {
+    let mut team = Team::new();
+    let [alice, bob, _] = team.users.clone();
+    let languages = |team: &mut Team, user| {
+        let home = team.done(user, "HOME", "", json!({}));
+        json!([home["language"], home["browser_language"], home["team_language"]])
+    };
+    team.done(&bob, "PROFILE", "", json!({"language": "", "browser_language": "ja"}));
+    assert_eq!(languages(&mut team, &bob), json!(["", null, null]));
+    team.done(&bob, "PROFILE", "", json!({"language": "pt-BR", "browser_language": "ja"}));
+    assert_eq!(languages(&mut team, &bob), json!(["pt-BR", "ja", null]));
+
+    let change = |tag| json!({"kind": "language", "language": tag});
+    assert_eq!(team.refused(&bob, "TEAM", "", change("fr")), "NOT_ALLOWED");
+    assert_eq!(team.refused(&alice, "TEAM", "", change("French")), "INVALID_FIELD");
+    team.done(&alice, "TEAM", "", change("fr"));
+    assert_eq!(languages(&mut team, &alice), json!(["", "", "fr"]));
+    team.done(&bob, "PROFILE", "", json!({"language": ""}));
+    assert_eq!(languages(&mut team, &bob), json!(["", "ja", "fr"]));
     team.check_states();
 }
 
