@@ -23,7 +23,7 @@ SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 # Of a contact sheet: its columns, its rows, and the width of each picture.
 SHEETS = {"desktop": (2, 2, 760), "phone": (4, 1, 390)}
 # The names of products, servers and settings.
-NAMES = ["roundtable", "chrome", "linux", "n1", "n2", "n3", "smtp-server", "mail-from", "chat-url"]
+NAMES = ["roundtable", "chrome", "linux", "windows", "macos", "android", "n1", "n2", "n3", "smtp-server", "mail-from", "chat-url"]
 PROOFREAD = Path(__file__).with_name("proofreader.js").read_text() + "return proofread(new Set(arguments[0]))"
 SCROLL_ON = """const part = [document.scrollingElement, ...document.querySelectorAll('#welcome, dialog[open]:last-of-type :is(.view, dl), #help[open] dl')]
       .findLast((one) => one.scrollHeight - one.clientHeight - one.scrollTop > 30);
