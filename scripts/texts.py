@@ -22,7 +22,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 LANGUAGES = ROOT / "web/languages"
 LITERAL = r'"(?:[^"\\]|\\.)*"|\'(?:[^\'\\]|\\.)*\''
-SCRIPT_CALL = re.compile(rf"(?<![\w.$])(t|tc|tn|tParts|tnParts)\((?!\?)\s*({LITERAL})?(?:\s*,\s*({LITERAL}))?\s*(.)")
+SCRIPT_CALL = re.compile(rf"(?<![\w$])(?<![^.]\.)(t|tc|tn|tParts|tnParts)\((?!\?)\s*({LITERAL})?(?:\s*,\s*({LITERAL}))?\s*(.)")
 SCRIPT_COMMENT = re.compile(r"^\s*(//|/?\*).*", re.MULTILINE)
 PLACEHOLDER = re.compile(r"\{\{(\w+)\}\}")
 PLURAL_FORMS = ["zero", "one", "two", "few", "many", "other"]

@@ -197,7 +197,7 @@ export class MessageView {
     if (state === "sending") return element("span", { className: "state", title: t("Sending"), role: "img", aria: { label: t("Sending") } });
     const { id, failure } = this.message;
     const retry = element("button", { type: "button", onclick: () => hooks.retry(id) }, t("Try again"));
-    const drop = element("button", { type: "button", onclick: () => hooks.drop(id) }, t("Discard"));
+    const drop = element("button", { type: "button", onclick: () => hooks.drop(id) }, tc("an unsent message", "Discard"));
     return element("p", { className: "state" }, t("Not sent: {{reason}}.", { reason: failure }), " ", retry, " ", drop);
   }
 

@@ -274,7 +274,7 @@ export function showInvitation() {
 /** Takes the invitation to the open room back. @param {string} user */
 export async function uninvite(user) {
   const room = chat.present;
-  if (!(await confirmed(t("Remove {{name}} from {{room}}?", { name: isolated(nameOf(user)), room: room.title }), t("Remove")))) return;
+  if (!(await confirmed(t("Remove {{name}} from {{room}}?", { name: isolated(nameOf(user)), room: room.title }), tc("a person", "Remove")))) return;
   await ask("INVITE", { user, remove: true }, room.id).catch(({ reason }) => warn(t("Not removed: {{reason}}.", { reason })));
   chat.roster.refresher.soon();
 }

@@ -5,7 +5,7 @@ import { Sheet, button, choice, confirmed, form, hint, labelled } from "../widge
 import { element } from "../widgets/dom.js";
 import { nameOf, people } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
-import { t } from "../text/language.js";
+import { t, tc } from "../text/language.js";
 
 // By the changes of ACCOUNT `access`.
 const WRITERS = { open: t("Everybody who can read it"), read_only: t("Read-only: only chosen people") };
@@ -24,8 +24,8 @@ export function showWriters(room) {
   const row = (name) => {
     const about = element("p", {}, element("bdi", {}, nameOf(name)), element("small", {}, `@${name}`));
     const question = t("Remove {{name}} from this private room? After a new invitation, this person can read it again.", { name: `@${name}` });
-    const remove = async () => (!room.isLocked || (await confirmed(question, t("Remove"))) ? save({ exclude: name }) : undefined);
-    return element("li", {}, form({ name: "exclude", verb: t("Remove") }, [about], remove));
+    const remove = async () => (!room.isLocked || (await confirmed(question, tc("a person", "Remove"))) ? save({ exclude: name }) : undefined);
+    return element("li", {}, form({ name: "exclude", verb: tc("a person", "Remove") }, [about], remove));
   };
   const view = async () => {
     const { rooms: [{ writers, writing = [] }] } = await ask("ROOMS", undefined, room.id);
