@@ -181,6 +181,11 @@ impl RequestError {
     }
 }
 
+/// The text of a request that has waited too long for a leader or for a majority.
+pub(crate) fn no_majority() -> RefusalText {
+    text!("too few servers can be reached, or they are still electing a leader")
+}
+
 /// The beginning of the reason of [`RequestError::TooManyRooms`].
 pub(super) fn rooms_reached(count: usize) -> RefusalText {
     text!("the limit of {count} rooms is reached", count)

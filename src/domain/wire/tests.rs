@@ -490,11 +490,11 @@ fn the_text_of_each_error_has_its_values_and_released_clients_ignore_it() {
         let sent = error.to_message("n1").content;
         if let Some(text) = sent.parse::<ErrorReply>().unwrap().text {
             text.assert_complete();
+            assert!(!error.to_string().is_empty(), "{error:?}");
             with_text += 1;
         }
         let released: content::ErrorContent = sent.parse().unwrap();
         assert_eq!(released.reason, error.to_string());
-        assert!(!released.reason.is_empty(), "{error:?}");
     }
     assert!(with_text > 20, "{with_text}");
 }

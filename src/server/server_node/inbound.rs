@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use crate::domain::content::plan::PlanRequest;
 use crate::domain::ids::partners;
-use crate::domain::refusal_text::text;
+use crate::domain::refusal_text::no_majority;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
 use crate::server::ServerNode;
@@ -75,8 +75,7 @@ impl ServerNode {
         {
             let waits_for = self.waits_for().map(|text| format!(": {text}"));
             reason.push_str(&waits_for.unwrap_or_else(|| ", and no leader is elected".into()));
-            why_late =
-                Some(text!("too few servers can be reached, or they are still electing a leader"));
+            why_late = Some(no_majority());
         }
         let flow = self.core.finish_request(conn, done, why_late, step);
         self.handle_events(step);

@@ -19,8 +19,9 @@ use super::appender::Appender;
 use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
 use super::commands::presence::NOBODY;
-use super::{LogEngine, refuse_all, settings};
-use crate::domain::{Index, NodeId, Term};
+use super::{LogEngine, settings};
+use crate::domain::refusal_text::no_majority;
+use crate::domain::{Index, NodeId, RequestError, Term};
 use crate::server::ServerState;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::{Decoded, ReplicatedStorage};
@@ -176,7 +177,11 @@ impl LogEngine {
         }
         if let Some(since) = step.now.checked_sub(WAIT_MAX) {
             let reason = "the message has no place yet: no majority can be reached";
-            refuse_all(core, self.forwards.waiting_since(since), reason, step);
+            for conn in self.forwards.waiting_since(since) {
+                let error =
+                    RequestError::NotReady { message_id: String::new(), reason: reason.into() };
+                core.refuse(conn, error.saying(no_majority()), step);
+            }
             self.forwards.drop_late_changes(since, NOBODY);
         }
     }

@@ -54,7 +54,9 @@ fn both_users_receive_a_private_message_on_all_connections_and_nobody_else_learn
     ] {
         cluster.say(&eve, question);
     }
-    let told = format!("{:?}", cluster.take(&eve));
+    // Like its reason, the text of the refusal repeats the name that eve has asked for.
+    let repeated = r#""values":{"room_id":"alice+bob"}"#;
+    let told = format!("{:?}", cluster.take(&eve)).replace(repeated, "");
     assert!(!told.contains(r#""room_id":"alice+bob"#), "{told}");
     assert!(told.contains("NOT_A_MEMBER"), "{told}");
     cluster.chat(&eve, TALK, "c");
