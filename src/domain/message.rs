@@ -86,7 +86,10 @@ const SECRETS: [&str; 10] = [
 
 /// Whether a JSON object may contain one of [`SECRETS`], even if the name of the field has escaped letters.
 fn has_secret(object: &str) -> bool {
-    object.contains("\\u") || SECRETS.iter().any(|name| object.contains(name))
+    // The key of a refusal's text is a sentence.
+    let (before, after) = object.split_once(r#""text":{"key":"#).unwrap_or((object, ""));
+    let names_secret = |part: &str| SECRETS.iter().any(|name| part.contains(name));
+    object.contains("\\u") || names_secret(before) || names_secret(after)
 }
 
 impl Content {

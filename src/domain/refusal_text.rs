@@ -208,6 +208,16 @@ impl RefusalText {
 mod tests {
     use serde_json::json;
 
+    use crate::domain::RequestError;
+    use crate::domain::message::without_secrets;
+
+    #[test]
+    fn a_trace_does_not_take_the_key_of_a_text_for_a_secret() {
+        let frame = RequestError::ServerStopping.to_message("n1").serialize();
+        assert_eq!(without_secrets(&frame), frame);
+        assert!(!without_secrets(r#"{"text":{"key":"a"},"key":"sesame"}"#).contains("sesame"));
+    }
+
     #[test]
     fn a_text_has_its_key_its_values_and_its_english() {
         let name = "{count}";
