@@ -314,7 +314,7 @@ const handlers = {
   refused: ({ reason, chat: unsent }) => {
     if (reason) warn(reason);
     // A refused message says so itself, but its thread or its room may be closed.
-    else if (rootOf(unsent?.text ?? "")) warn(t("A reply in {{room}} was not sent: {{reason}}. It waits in its thread.", { room: go.titleOf(unsent.room), reason: unsent.failure }));
+    else if (rootOf(unsent?.text ?? "")) warn(t("A reply in {{room}} was not sent: {{reason}}.", { room: go.titleOf(unsent.room), reason: unsent.failure }), " ", t("It waits in its thread."));
     else if (unsent?.text && unsent.room !== chat.present.id) warn(t("A message in {{room}} was not sent: {{reason}}.", { room: go.titleOf(unsent.room), reason: unsent.failure }));
   },
   changed: (event) => {

@@ -69,7 +69,8 @@ function chooseName(content, why) {
   const sheet = new Sheet(t("Choose your user name"));
   const field = element("input", { name: "chosen", required: true, autofocus: true, dir: "auto", autocomplete: "name" });
   const names = new NameFields(field);
-  const about = hint(t("You need a user name: {{reason}}. Colleagues mention you by it, and it cannot be changed.", { reason: why.replace(/ \(.*/, "") }));
+  const cause = t("You need a user name: {{reason}}.", { reason: why.replace(/ \(.*\)/, "") });
+  const about = hint(`${cause} ${t("Colleagues mention you by it, and it cannot be changed.")}`);
   return new Promise((resolve) => {
     sheet.dialog.addEventListener("close", () => resolve({ code: "CANCELLED" }));
     const choose = async () => {
