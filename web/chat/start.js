@@ -1,6 +1,6 @@
 // Loads the language, and then the chat. So every other script can translate its texts as it loads.
 
-// First, because it begins to connect.
+// biome-ignore lint/correctness/noUnusedImports: It begins to connect, and the bundle knows only imports with a name.
 import * as _dial from "./session/dial.js";
 import { loadLanguage } from "./shell/language_loader.js";
 
