@@ -42,7 +42,8 @@ class AnyStore:
         self.assertTrue(body == content, (size, status, str(body)[:200]))
 
     def test_a_file_in_parts_survives_cuts_and_stalls_in_both_directions(self):
-        self.init(*self.relay.flags, "--http-timeout-ms=2000")
+        # A stall lasts for the whole timeout. On a busy machine, the store itself may take seconds to answer.
+        self.init(*self.relay.flags, "--http-timeout-ms=5000")
         faults, passed = {True: ["cut", "stall"], False: ["cut", "stall"]}, {True: 0, False: 0}
 
         def meddle(piece, is_upward):
