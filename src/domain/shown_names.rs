@@ -93,7 +93,9 @@ impl ShownNames {
     pub(crate) fn with_word(&self, word: &str, is_known: impl Fn(&str) -> bool) -> Vec<&String> {
         use super::spelling::{folded, spellings};
         let wanted = folded(&key_of(word));
-        let has_word = |key: &String| key.split('-').any(|part| part == wanted);
+        // A Japanese or Chinese name is mostly typed without its space.
+        let is_whole = |key: &String| !wanted.is_ascii() && key.replace('-', "") == wanted;
+        let has_word = |key: &String| key.split('-').any(|part| part == wanted) || is_whole(key);
         let users = |fits: &dyn Fn(&str) -> bool| -> Vec<&String> {
             let fitting = self.users.iter().filter(|(key, _)| fits(key));
             fitting.flat_map(|(_, users)| users).filter(|user| is_known(user)).collect()

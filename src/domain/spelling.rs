@@ -36,6 +36,10 @@ pub(crate) fn fold(c: char, word: &mut String) {
             'ħ' => word.push('h'),
             'ı' => word.push('i'),
             'ς' => word.push('σ'),
+            // The two series of Arabic digits.
+            '\u{660}'..='\u{669}' | '\u{6f0}'..='\u{6f9}' => {
+                word.extend(char::from_digit(u32::from(small) % 16, 10));
+            }
             _ => word.push(small),
         }
     }
@@ -87,6 +91,7 @@ mod tests {
             ("Søren Ågård", "Soeren Aagaard"),
             ("Þórður", "thordur"),
             ("Groß", "gross"),
+            ("٤.٢.۷", "4.2.7"),
         ];
         for (name, typed) in table {
             assert!(spellings(name).contains(&folded(typed)), "{typed}");

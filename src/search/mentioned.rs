@@ -11,6 +11,7 @@ use crate::domain::ChatText;
 use crate::domain::markup::{AtomKind, atoms_with};
 use crate::domain::mentions::TEXT_BYTES_MAX;
 use crate::domain::shown_names::ShownNames;
+use crate::domain::spelling::spellings;
 
 /// The most people of a query. The index reads a list of messages for each.
 const PEOPLE_MAX: usize = 100;
@@ -24,16 +25,28 @@ pub(super) struct Mentioned {
     rivals: ShownNames,
 }
 
+/// The words of `name` in its other spellings, such as `mueller` for `Müller`.
+fn other_spellings(name: &str) -> impl Iterator<Item = Vec<Word>> {
+    let [short, doubled, plain] = spellings(name);
+    [short, doubled].into_iter().filter(move |other| *other != plain).map(|other| words(&other))
+}
+
 impl Mentioned {
     /// Those of `people`, each a user name and a display name, whose words have the highest `score` above 0.
     pub(super) fn among(people: &[(String, String)], score: impl Fn(&Word) -> usize) -> Self {
         let names: Vec<_> = people.iter().map(|(_, name)| words(name)).collect();
-        let scores = names.iter().map(|name| name.iter().map(&score).sum::<usize>());
-        let mut best: Vec<_> = scores.enumerate().filter(|(_, score)| *score > 0).collect();
-        best.sort_by_key(|(_, score)| Reverse(*score));
-        best.truncate(PEOPLE_MAX);
-        let shown: BTreeMap<_, _> =
-            best.iter().map(|(at, _)| (people[*at].0.clone(), names[*at].clone())).collect();
+        let score_of = |name: &[Word]| name.iter().map(&score).sum::<usize>();
+        let fitting = people.iter().zip(&names).filter_map(|((user, name), plain)| {
+            let name = if score_of(plain) > 0 {
+                plain.clone()
+            } else {
+                other_spellings(name).find(|other| score_of(other) > 0)?
+            };
+            Some((user.clone(), name))
+        });
+        let mut best: Vec<_> = fitting.collect();
+        best.sort_by_cached_key(|(_, name)| Reverse(score_of(name)));
+        let shown: BTreeMap<_, _> = best.into_iter().take(PEOPLE_MAX).collect();
         let starts: BTreeSet<_> =
             shown.keys().filter_map(|user| user.split(['-', '_']).next()).collect();
         let rivals = people.iter().zip(&names).filter_map(|((user, name), words)| {

@@ -57,5 +57,11 @@ class Search(unittest.TestCase):
                 self.assertEqual([person["name"] for person in people], ["mika"])
                 found = client.ask("SEARCH", content={"query": f"from:{typed}", "typed": True})["content"]["messages"]
                 self.assertIn("tea", [message["content"] for message in found])
+            client.say("@mika ٤٢")
+            until("the digits are indexed", lambda: self.pages("42") == [["@mika ٤٢"]])
+            for name, query in [("Łukasz Müller", "mueller"), ("山田 太郎", "from:山田太郎 42")]:
+                client.ask("PERSON", content={"display_name": name})
+                found = client.ask("SEARCH", content={"query": query, "typed": True})["content"]["messages"]
+                self.assertEqual([message["content"] for message in found], ["@mika ٤٢"], query)
             rooms = client.ask("DIRECTORY", content={"query": "büro köln"})["content"]["rooms"]
             self.assertEqual([one["room_id"] for one in rooms], [room])
