@@ -112,6 +112,11 @@ class RightToLeft(LanguageCase):
         self.assertAlmostEqual(self.box(".menu[open]")["right"], self.box("#title")["right"], delta=10)
         page.js("document.querySelector('.menu[open]').close()")
 
+        bruno.say("Roundtable هو برنامج جيد، انظر C++ في /etc/hosts من فضلك")
+        page.wait_for(".body bdi", "/etc/hosts")
+        self.assertEqual([self.direction(part) for part in (".body:has(bdi)", ".body bdi", "#title")], ["rtl", "ltr", "ltr"])
+        self.assertEqual(page.js("return [...document.querySelectorAll('.body bdi')].map((word) => word.textContent)"), ["C++", "/etc/hosts"])
+
         self.resize(*SIZES["phone"])
         self.assertGreaterEqual(self.box("#rooms-panel")["left"], 390)
         page.click("#show-rooms")

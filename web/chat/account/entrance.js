@@ -3,11 +3,11 @@
 import { whyNoSocket } from "../session/dial.js";
 import { deliver, logIn, logOut } from "../session/errands.js";
 import { allDrafts, draftsOf, forgetDrafts, keepDraft } from "../model/drafts.js";
-import { forgetUser, keepForAll, keepForTab, keepForUser, ofAll, ofUser } from "../model/memory.js";
+import { forgetUser, keepForAll, keepForUser, ofAll, ofUser } from "../model/memory.js";
 import { ask } from "../model/state.js";
 import { forgetSlots, hasSlots, hasUnsent, leftSlots, newSlot, ownSlot } from "../session/slots.js";
 import { home } from "../model/home.js";
-import { settleLanguage } from "./language_choice.js";
+import { forgetAccountLanguage, settleLanguage } from "./language_choice.js";
 import { arrive, followAccount, newHomeOf } from "./moving.js";
 import { logInWithFactor } from "./second_factor.js";
 import { finishSignOn, isBackFromProvider } from "./sign_on.js";
@@ -212,7 +212,7 @@ export class Entrance {
     if (question && !((await confirmed(question, t("Log out"))) && user === this.#user)) return;
     this.#stop();
     keepForAll({ stays: false });
-    keepForTab({ unsentLanguage: undefined });
+    forgetAccountLanguage();
     forgetDrafts(name);
     forgetUser(name);
     forgetSlots(name);

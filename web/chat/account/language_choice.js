@@ -38,9 +38,9 @@ const selects = [];
 /** @type {Stored} */
 let ofAccount = {};
 
-/** @param {string} tag */
-function keepChoice(tag) {
-  keepForAll({ language: tag });
+/** @param {string} tag @param {boolean} [isAdopted] whether it comes from an account, and nobody has chosen it in this browser */
+function keepChoice(tag, isAdopted = false) {
+  keepForAll({ language: tag, isLanguageAdopted: isAdopted });
   for (const select of selects) select.value = bestLanguage([tag], LANGUAGES) ?? "";
 }
 
@@ -101,7 +101,13 @@ export async function settleLanguage(stored) {
   if ((stored.browser_language ?? ofBrowser) !== ofBrowser) ask("PROFILE", { browser_language: ofBrowser }).catch(() => {});
   if (isOwn) await sendChoice(unsent.tag);
   else if (stored.language !== undefined) {
-    keepChoice(stored.language);
+    if (stored.language !== ofAll().language) keepChoice(stored.language, true);
     reloadForAccount(session);
   }
+}
+
+/** At a logout: the next person in this browser does not inherit the account's language. */
+export function forgetAccountLanguage() {
+  keepForTab({ unsentLanguage: undefined });
+  if (ofAll().isLanguageAdopted) keepChoice("");
 }

@@ -93,15 +93,16 @@ export class Welcome {
       keepForTab({ form: undefined });
     }
     const needsUserName = ["WRONG_PASSWORD", "INVALID_NAME"].includes(code) && !this.#invitation && this.#lacksUserName();
-    this.#asksUserName ||= needsUserName;
+    // Without guests, the first field is the place for the user name.
+    this.#asksUserName ||= needsUserName && facts.guests !== "no";
     if (this.#invitation) this.#ask("new");
     else if (form?.asks === "password" || wasRefused || facts.guests === "no" || $("password").value) this.#ask("password");
     else this.#ask("name");
     // The form itself says that a password is needed.
     this.#refuse(code === "PASSWORD_NEEDED" && facts.guests === "no" && !isLoggedOut ? "" : reason, siteUrl);
     if (!needsUserName) return;
-    this.#refuse(t("Please type your user name, too. It has the letters a-z."));
-    $("user-name").focus();
+    this.#refuse(this.#asksUserName ? t("Please type your user name, too. It has the letters a-z.") : t("Log in with your user name, which has the letters a-z, or with your e-mail address."));
+    $(this.#asksUserName ? "user-name" : "name").focus();
   }
 
   // Lets the account `name` choose a password with the invitation `code`. An invitation for many has no name.

@@ -16,7 +16,7 @@ import { labelOf, titles } from "../model/directory.js";
 import { chatNow } from "../session/chat_time.js";
 import { element } from "../widgets/dom.js";
 import { isName } from "../text/text.js";
-import { language, t, tc, tn } from "../text/language.js";
+import { ENGLISH, language, t, tc, tn } from "../text/language.js";
 
 /**
  * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
@@ -121,7 +121,12 @@ export class Administration {
   }
 
   showNaming() {
-    this.sheet.show(t("Name your team"), () => [namingForm(home.team, () => this.sheet.dialog.close())]);
+    this.sheet.show(t("Name your team"), async () => {
+      // An admin who reads another language than English would not expect English invitations. Older servers have no languages.
+      const stored = language.tag === ENGLISH ? {} : await this.ask("HOME");
+      const tag = stored.language === undefined ? undefined : (stored.team_language ?? language.tag);
+      return [namingForm(home.team, () => this.sheet.dialog.close(), tag)];
+    });
   }
 
   showImport() {

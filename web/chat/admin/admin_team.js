@@ -31,16 +31,25 @@ export function linkForm(admin) {
   });
 }
 
-/** @param {string} team its present name @param {() => void} [done] for a dialog that has only this form */
-export function namingForm(team, done) {
+/** @param {string} [tag] the language that is selected */
+const languageSelect = (tag) => element("select", { name: "language" }, ...languageOptions(tc("the team's language", "Not set"), tag));
+
+/**
+ * @param {string} team its present name @param {() => void} [done] for a dialog that has only this form
+ * @param {string} [tag] With it, the form also sets the team's language, and proposes this one.
+ */
+export function namingForm(team, done, tag) {
   const name = element("input", { name: "team", dir: "auto", autocomplete: "off", autofocus: Boolean(done), maxLength: 100, value: team, placeholder: "Roundtable" });
-  const save = () => ask("TEAM", { kind: "name", name: name.value }).then(done).then(() => t("The name is saved."));
-  return form({ name: "team", verb: t("Save"), className: done ? "primary" : "plain" }, [labelled(t("Name of the team"), name)], save);
+  const select = tag && languageSelect(tag);
+  const saveLanguage = () => select && ask("TEAM", { kind: "language", language: select.value });
+  const save = () => ask("TEAM", { kind: "name", name: name.value }).then(saveLanguage).then(done).then(() => t("The name is saved."));
+  const fields = [labelled(t("Name of the team"), name), ...(select ? [labelled(t("Language of the team, for invitation mails"), select)] : [])];
+  return form({ name: "team", verb: t("Save"), className: done ? "primary" : "plain" }, fields, save);
 }
 
 /** @param {string} [tag] the team's present language */
 function languageForm(tag) {
-  const select = element("select", { name: "language" }, ...languageOptions(tc("the team's language", "Not set"), tag));
+  const select = languageSelect(tag);
   const save = () => ask("TEAM", { kind: "language", language: select.value }).then(() => t("The language is saved."));
   return form({ name: "team-language", verb: t("Save") }, [labelled(t("Language of the team, for invitation mails"), select)], save);
 }

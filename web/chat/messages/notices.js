@@ -30,7 +30,7 @@ function actionNotice(action) {
   return whole(action === "removed the topic" ? t("removed the topic") : t("sent something that only some IRC clients show"));
 }
 
-/** What `remindOf` of timers.js proposes. @param {string} text @returns {Notice | undefined} */
+/** What `remindOf` of timers.js proposes in English. @param {string} text @returns {Notice | undefined} */
 function messageReminder(text) {
   const [, name, words = ""] = /^The message from (.+?)(?:: (https?:\/\/\S+))?$/.exec(text) ?? [];
   if (!name || !isPerson(name)) return undefined;

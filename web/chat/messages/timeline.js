@@ -26,6 +26,9 @@ const placeOf = (messages, seq) => messages.findLastIndex((message) => message.s
 // Changes when the labels of times and days have to be made again.
 let calendar = 0;
 
+/** @param {{isConversation: boolean, title: string}} room */
+const beginningOf = ({ isConversation, title: room }) => (isConversation ? tc("a conversation", "This is where {{room}} begins.", { room }) : t("This is where {{room}} begins.", { room }));
+
 export class Timeline {
   #elements = new Map();
   // The view of each message's element.
@@ -309,7 +312,7 @@ export class Timeline {
       if (isTarget) node.querySelector("time").dataset.day = dayName(message.at);
       this.#views.get(node).update(message, room);
     };
-    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", t("This is where {{room}} begins.", { room: room.title }));
+    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", beginningOf(room));
     for (let at = this.#from; at < this.#to; at += 1) add(room.messages[at], room.messages[at - 1]);
     let previous = room.messages.at(-1);
     for (const chat of this.#follows ? this.hooks.unsent(room) : []) {

@@ -107,5 +107,8 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped,
  */
 export async function remindOf(id, message) {
   const quote = (await subjectOf(id, message).catch(() => undefined))?.reference;
-  editTimer({ quote, text: `The message from ${nameOf(message.sender)}${quote ? "" : `: ${await linkTo(id, message.seq)}`}` });
+  const name = nameOf(message.sender);
+  const text = quote ? t("The message from {{name}}", { name }) : t("The message from {{name}}: {{link}}", { name, link: await linkTo(id, message.seq) });
+  // The user edits this text, so it has no invisible marks of direction.
+  editTimer({ quote, text: text.replace(/[\u2068\u2069]/g, "") });
 }

@@ -7,6 +7,7 @@ import { chat } from "../model/state.js";
 import { commentOf, hasTag } from "./commands.js";
 import { noticeOf, translateAuthors } from "./notices.js";
 import { colour } from "../text/code_colours.js";
+import { setDirection } from "../text/direction.js";
 import { formatted } from "../text/formatted.js";
 import { t } from "../text/language.js";
 import { GROUPS, withoutMentionMarks } from "../text/text.js";
@@ -72,6 +73,7 @@ export function showWords(body, words, me, length) {
   if (/[\u2005\u200a]/.test(words)) removeMentionMarks(body);
   body.classList.toggle("large", isOnlyEmoji(words));
   translateAuthors(body, mayAsk);
+  setDirection(body);
   showOwnEmoji(body);
   for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) {
     const { name = "" } = mention.dataset;

@@ -78,7 +78,7 @@ function onDeleted({ id, sender, messageId, seq }) {
 function onClosed({ id, room, code, reason }) {
   const wasJumping = jump.excerpt?.id === id && !jump.excerpt.isOpened;
   const isShutOut = room?.isOpened && code === "NOT_ALLOWED";
-  const sentence = isShutOut ? t("You are no longer in {{room}}. It is only for those who are invited.", { room: room.title }) : `${room?.title ?? titleOf(id)}: ${reason}`;
+  const sentence = isShutOut ? t("You are no longer in {{room}}. It is only for those who are invited.", { room: room.title }) : t("{{room}}: {{reason}}", { room: room?.title ?? titleOf(id), reason });
   // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
   if (!wasJumping) setTimeout(warn, 0, sentence);
   search.forget(id);
@@ -97,6 +97,6 @@ export const newsView = {
   gap: ({ room }) => warn(t("Some messages of {{room}} are on a server that is gone. They return with it.", { room: room.title })),
   closed: onClosed,
   kicked: ({ room, by, user, reason }) => say(`${t("{{moderator}} removed {{name}} from {{room}}.", { moderator: isolated(nameOf(by)), name: isolated(nameOf(user)), room: room.title })} ${isolated(reason)}`),
-  followRefused: ({ id, reason }) => warn(`#${labelOf(id)}: ${reason}`),
+  followRefused: ({ id, reason }) => warn(t("{{room}}: {{reason}}", { room: `#${labelOf(id)}`, reason })),
   reach: async (reach) => showRisk(reach, await isUntrusted),
 };

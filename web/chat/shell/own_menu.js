@@ -10,7 +10,7 @@ import { dress } from "../widgets/faces.js";
 import { offerNotifications, offerSound } from "./attention.js";
 import { keepPush } from "./push.js";
 import { offerThemes } from "./theme.js";
-import { t } from "../text/language.js";
+import { t, tc } from "../text/language.js";
 
 /** @param {{changePassword: Parameters<typeof import("../account/account.js").showLogins>[0], leave: () => void}} hooks */
 export function offerOwnMenu({ changePassword, leave }) {
@@ -47,7 +47,7 @@ export function drawOwnMenu() {
   write("me", nameOf(session.name));
   write("server", session.isOnline ? t("on {{server}}", { server: session.server }) : t("connecting"));
   $("server").hidden = !knowsServers();
-  write("my-status", knowsServers() ? "" : session.isOnline ? statusOf(session.name) || t("Online") : t("Connecting…"));
+  write("my-status", knowsServers() ? "" : session.isOnline ? statusOf(session.name) || tc("a person", "Online") : t("Connecting…"));
   dress($("my-face"), session.name);
   $("my-face").classList.toggle("online", session.isOnline);
   $("account-items").hidden = !roster?.isKept;

@@ -19,9 +19,9 @@ import { showWriters } from "./writers.js";
 
 const NOTIFY = { all: tc("notify me of", "all messages"), mentions: tc("notify me of", "mentions"), nothing: tc("notify me of", "nothing (mute)") };
 
-/** @param {Room} room @param {object} change of ROOM @param {string} done @param {string} [question] asked first @returns whether it is changed */
+/** @param {Room} room @param {object} change of ROOM @param {string} done @param {[string, string]} [question] asked first, with its button @returns whether it is changed */
 async function set(room, change, done, question) {
-  if (question && !(await confirmed(question, t("Change the room")))) return false;
+  if (question && !(await confirmed(...question))) return false;
   const refusal = await chat.roster?.edit(room, change).then(() => undefined, ({ reason }) => reason);
   if (refusal) warn(t("The room was not changed: {{reason}}.", { reason: refusal }));
   else say(done);
@@ -41,12 +41,12 @@ function settings(room) {
       : !isLocked && !isArchived && ["default", t("Make it a default room"), () => set(room, { default: true }, t("New colleagues now begin in {{room}}.", values)).then((isSet) => isSet && offerToAll(room))]),
     chat.role === "admin" && listing.default === true && ["everybody", t("Add all colleagues"), async () => (await offerToAll(room)) || say(t("Everybody is in {{room}}.", values))],
     isLocked
-      ? ["private", t("Make it public"), () => set(room, { private: false }, t("{{room}} is public now.", values), toPublic)]
-      : !listing.default && ["private", t("Make it private"), () => set(room, { private: true }, t("{{room}} is private now.", values), toPrivate)],
+      ? ["private", t("Make it public"), () => set(room, { private: false }, t("{{room}} is public now.", values), [toPublic, t("Make it public")])]
+      : !listing.default && ["private", t("Make it private"), () => set(room, { private: true }, t("{{room}} is private now.", values), [toPrivate, t("Make it private")])],
     ["moderator", "admin"].includes(chat.role ?? "") && !isArchived && ["writers", t("Who can write"), () => showWriters(room)],
     (chat.role === "admin" || !listing.default) && (isArchived
       ? ["archive", t("Open it again"), () => set(room, { archived: false }, t("{{room}} is open again.", values))]
-      : ["archive", t("Archive it"), () => set(room, { archived: true }, t("{{room}} is archived. “Find a room” still lists it.", values), toArchive)]),
+      : ["archive", t("Archive it"), () => set(room, { archived: true }, t("{{room}} is archived. “Find a room” still lists it.", values), [toArchive, t("Archive it")])]),
   ];
 }
 

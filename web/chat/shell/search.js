@@ -15,6 +15,8 @@ import { isolated } from "../text/text.js";
 // The query is sent when the user has not typed for this long.
 const PAUSE_MS = 250;
 
+// The servers know only straight and curly quotation marks.
+const OTHER_QUOTATION_MARKS = /[«»‹›「」『』＂]/g;
 // Results with only similar words follow the exact ones. Among them, `before` and `next` are this much above the index: src/search/index/reader.rs.
 const SIMILAR = 7 * 2 ** 40;
 
@@ -113,7 +115,7 @@ export class Search {
   }
 
   #begin() {
-    this.#search = { query: this.field.value.trim() };
+    this.#search = { query: this.field.value.trim().replace(OTHER_QUOTATION_MARKS, '"') };
     if (this.#search.query) this.#want();
     else {
       this.#results.clear();

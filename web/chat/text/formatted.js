@@ -35,7 +35,7 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     const typed = text.slice(inner.from, inner.to);
     if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, [typed]);
     if (tag === "name" && !name) return typed;
-    if (tag === "name") return withData(element("span", { className: means(name, me) ? "at me" : "at", dir: "ltr" }, typed), "name", name);
+    if (tag === "name") return withData(element("span", { className: means(name, me) ? "at me" : "at", dir: "auto" }, typed), "name", name);
     if (tag === "room") return element("a", { className: "room-link", href: `#${roomOf(typed.toLowerCase())}` }, `#${typed}`);
     const code = cut(typed, Math.max(0, end - node.from));
     if (tag === "escaped") return code.replace(/\\([`\]])/g, "$1");

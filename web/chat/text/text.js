@@ -32,8 +32,11 @@ const PLAIN = { ß: "ss", æ: "ae", œ: "oe", þ: "th", ø: "o", ł: "l", đ: "d
 /** @type {Record<string, string>} */
 const DOUBLED = { ä: "ae", ö: "oe", ø: "oe", ü: "ue", å: "aa" };
 
+/** The two series of Arabic digits become Western ones. @param {string} letter */
+const plainOf = (letter) => PLAIN[letter] ?? (/[٠-٩۰-۹]/.test(letter) ? String(letter.charCodeAt(0) % 16) : letter);
+
 /** @param {string} text @returns {string} without case, accents and invisible characters */
-export const folded = (text) => text.normalize("NFKD").replace(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, "").toLowerCase().replace(/\P{ASCII}/gu, (letter) => PLAIN[letter] ?? letter).trim();
+export const folded = (text) => text.normalize("NFKD").replace(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, "").toLowerCase().replace(/\P{ASCII}/gu, plainOf).trim();
 
 /** @param {string} name @returns {string[]} the folded texts by which people look for it: muller and mueller, for Müller as for Mueller */
 export function spellings(name) {
