@@ -60,7 +60,7 @@ export function clearMemberList() {
 function rowOf(room, name, isHere, absence) {
   const role = markOf(name) || (room.moderators.has(name) && t("moderator"));
   const notes = [name === room.me && t("you"), role, statusOf(name) && isolated(statusOf(name)), absence !== undefined && (absence ? isolated(absence) : t("away"))];
-  const note = formatList(notes.filter(Boolean), "conjunction", "narrow");
+  const note = formatList(notes.filter(Boolean).map(String), "conjunction", "narrow");
   const button = element("button", { type: "button", title: `@${name}` }, nameOf(name));
   button.dataset.person = name;
   const isPresent = isHere && absence === undefined;
