@@ -8,7 +8,6 @@ pub(super) mod naming;
 mod webhook;
 
 use std::collections::BTreeMap;
-use std::io::IsTerminal as _;
 use std::path::Path;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
@@ -270,17 +269,6 @@ fn choose_names(
 ) -> Result<Option<Naming>, StartError> {
     let is_full_name = !add.typed.is_empty() && new_user(&add.typed).is_err();
     let is_chosen = add.user_name.is_some();
-    // A script cannot be asked, so it gets some reading.
-    if !is_chosen
-        && has_uncertain_reading(&add.typed)
-        && std::io::stdin().is_terminal()
-        && std::io::stderr().is_terminal()
-    {
-        return Err(StartError::Other(format!(
-            "the reading of {} depends on the language; choose a user name with --user-name",
-            visible(&add.typed)
-        )));
-    }
     if let Some(chosen) = add.user_name {
         *name = chosen;
     }
@@ -296,6 +284,10 @@ fn choose_names(
     }
     if is_full_name && !is_chosen {
         note!("The user name of {} is {name}; --user-name chooses another.", visible(&add.typed));
+        // Released scripts add such names, so the command cannot stop to ask.
+        if has_uncertain_reading(&add.typed) {
+            note!("That is only one possible reading. Ask the person, and give --user-name.");
+        }
     }
     let typed = || naming::display_name(&add.typed).ok().filter(|_| is_full_name || is_chosen);
     let display_name = add.display_name.or_else(typed).filter(|text| !text.is_empty());

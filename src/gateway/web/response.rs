@@ -13,7 +13,6 @@ use super::hosts::KnownHosts;
 use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
 use crate::domain::content::ClusterStatus;
 use crate::domain::ids::Name;
-use crate::domain::input::name::has_uncertain_reading;
 
 /// Headers of every answer. The browser must not guess the media type, or give the answer to another site.
 const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\
@@ -90,11 +89,9 @@ impl Response {
     }
 
     /// The user name that the page proposes for a full name, which is given in `hex`. It does not say whether the name is taken.
-    /// It is empty if the page has to ask for one.
     pub(super) fn user_name(hex: &str) -> Self {
         let bytes = hex::decode(hex).ok().filter(|bytes| bytes.len() <= FULL_NAME_BYTES_MAX);
         match bytes.and_then(|bytes| String::from_utf8(bytes).ok()) {
-            Some(full) if has_uncertain_reading(&full) => Self::text(200, String::new()),
             Some(full) => Self::text(
                 200,
                 Name::resembling(&deunicode::deunicode(&full).replace('\'', "")).to_string(),

@@ -206,9 +206,10 @@ fn the_table_of_emoji_has_all_of_them_in_their_groups() {
 }
 
 #[test]
-fn a_user_name_is_proposed_unless_its_reading_depends_on_the_language() {
+fn a_user_name_is_proposed_for_a_full_name_in_any_script() {
     let proposed = |full: &[u8]| answer(&get(&format!("/user-name/{}", hex::encode(full)), ""));
-    for (full, name) in [("José Müller", "jose-muller"), ("李雷", ""), ("Ольга", "olga")] {
+    for (full, name) in [("José Müller", "jose-muller"), ("李雷", "li-lei"), ("Ольга", "olga")]
+    {
         assert!(proposed(full.as_bytes()).ends_with(&format!("\r\n\r\n{name}\n")), "{full}");
     }
     for wrong in [proposed(&[0xff]), proposed(&[b'a'; 201]), answer(&get("/user-name/x", ""))] {
