@@ -54,15 +54,15 @@ impl WaitingCommands {
     pub(crate) fn expire(&mut self, server: &NodeId, step: &Step) {
         for (id, waiter) in self.by_id.extract_if(.., |_, waiter| waiter.deadline <= step.now) {
             let bot = &waiter.bot;
-            let text = match Invocation::parse(&id).map(|used| used.trigger) {
-                Some(Trigger::Click(_)) => text!(
+            let text = if let Some(Trigger::Click(_)) =
+                Invocation::parse(&id).map(|used| used.trigger)
+            {
+                text!(
                     "the bot {bot} has not answered in time, but may still act on your choice",
                     bot
-                ),
-                _ => text!(
-                    "the bot {bot} has not answered in time, but may still run the command",
-                    bot
-                ),
+                )
+            } else {
+                text!("the bot {bot} has not answered in time, but may still run the command", bot)
             };
             waiter.refuse(server, text, step);
         }

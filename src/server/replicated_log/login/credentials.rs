@@ -80,7 +80,7 @@ pub(super) fn passwords_of<'a>(
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
     if let Some(fault) = chosen.and_then(password_refusal) {
-        return Err(fault.invalid(&msg.message_id).into());
+        return Err(fault.invalid(&msg.message_id));
     }
     let (password, new_password) = match chosen {
         None if is_invited => {
@@ -92,7 +92,7 @@ pub(super) fn passwords_of<'a>(
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
         let text = text!("a password has at most {count} bytes", count = PASSWORD_BYTES_MAX);
-        return Err(text.invalid(&msg.message_id).into());
+        return Err(text.invalid(&msg.message_id));
     }
     Ok((password, new_password))
 }

@@ -180,14 +180,15 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
     let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
-    let text = match &site_url {
-        Some(url) => text!(
+    let text = if let Some(url) = &site_url {
+        text!(
             "the account {user} belongs to the site {site}; log in at {url}",
             user,
             site = home,
             url
-        ),
-        None => text!("the account {user} belongs to the site {site}", user, site = home),
+        )
+    } else {
+        text!("the account {user} belongs to the site {site}", user, site = home)
     };
     Err(RefusedRequest { site_url, ..error.because(Cause::AccountElsewhere).saying(text) }.into())
 }
