@@ -116,6 +116,9 @@ class User:
             self.page.js("return observer.back()")
 
     def paste(self):
+        # Tab may have taken the focus out of the page, and then the page cannot use the clipboard.
+        if not self.page.js("return document.hasFocus()"):
+            return
         self.page.js(COPY)
         self.page.press(CONTROL + "v" + RELEASE)
 

@@ -12,6 +12,20 @@ HOLD = """
     const [{send}, held, word] = [WebSocket.prototype, [], arguments[0]];
     WebSocket.prototype.send = function (data) { data.includes(word) ? held.push(() => send.call(this, data)) : send.call(this, data) };
     Object.assign(window, { held, release() { WebSocket.prototype.send = send; held.forEach((go) => go()) } })"""
+# Between `freeze()` and `thaw()`, the page gets no frames, as in a hidden tab that the browser has frozen.
+FREEZE = """
+    const {send} = WebSocket.prototype;
+    WebSocket.prototype.send = function (data) { window.socket = this; send.call(this, data) };
+    window.freeze = () => {
+        const {onmessage} = socket;
+        window.frozen = [];
+        socket.onmessage = (event) => (event.data.includes('HEARTBEAT') ? onmessage(event) : frozen.push(event));
+        window.thaw = () => {
+            document.dispatchEvent(new Event('visibilitychange'));
+            socket.onmessage = onmessage;
+            frozen.forEach(onmessage);
+        };
+    }"""
 SHOWS_NEW_LINE = """
     const [line, frame] = [' .new', ''].map((part) => document.querySelector(arguments[0] + part).getBoundingClientRect());
     return line.bottom > frame.top && line.top < frame.bottom"""
@@ -101,6 +115,21 @@ class Reading(TwoRooms):
         self.assertTrue(page.js(SHOWS_NEW_LINE, "#scroller"))
         page.press(ESCAPE)
         self.expect_counts(0, 0)
+
+    def test_what_a_frozen_tab_gets_when_it_is_shown_again_stays_unread(self):
+        page = self.log_in()
+        page.js(FREEZE)
+        page.click("#rooms a[href='#plans']")
+        page.say("back in a minute")
+        page.wait_for(".message:not([data-state='sending']) .body", "back in a minute")
+        page.js("freeze()")
+        for number in range(1, 61):
+            post(self.bob, "plans", f"parcel {number}")
+        page.until("the browser has the messages", lambda: page.js("return frozen.some(({data}) => data.includes('parcel 60'))"))
+        page.js("thaw()")
+        page.wait_for("#messages .new + .message .body", "parcel 1")
+        self.read_through("parcel 25")
+        self.expect_counts(35, 0)
 
     def test_a_reply_from_the_inbox_marks_only_the_replies_that_were_shown(self):
         root = post(self.ann, "plans", "a question")

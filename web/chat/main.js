@@ -422,6 +422,7 @@ window.onfocus = () => keepUp();
 document.onvisibilitychange = () => {
   if (document.hidden) chat.reading?.tell();
   else {
+    chat.returnedAt = performance.now();
     if (lacksMembers) askMembers();
     if (unpolledMs > 0 || chat.session?.tellsChanges) keepUp();
     askAgain();

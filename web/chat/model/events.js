@@ -13,6 +13,8 @@ import { topicOf } from "../text/text.js";
 const RECOUNT_MS = 1000;
 // After a reply or an imported message in a listed room, so that a whole company does not ask at once.
 const RECOUNT_LATE_MS = 30_000;
+// A browser may hold back the frames of a hidden tab, and deliver them within this time after the tab has become visible.
+const BACKLOG_MS = 3000;
 
 function recount(ms) {
   if (chat.roster.isKept) chat.roster.refresher.soon(ms);
@@ -60,11 +62,12 @@ function onMessage({ room, chat: said, isMissed }) {
   const root = known.shows(said) ? undefined : thread;
   const isSeen = chat.sees(known, root);
   // Missed messages come all at once, and may not fit on the screen. They count until the timeline has shown them.
-  const message = known.add(said, (isSeen && !isMissed) || imported);
+  const isBacklog = isMissed || performance.now() - chat.returnedAt < BACKLOG_MS;
+  const message = known.add(said, (isSeen && !isBacklog) || imported);
   if (message) noteNew(known, message, thread, imported);
   if (message && !message.isMine && !imported && root && !isSeen && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);
   const dropped = message && isSeen && !root ? known.trim() : 0;
-  publish("message", { room: known, said, message, thread, root, isSeen, isMissed, isImported: imported, dropped });
+  publish("message", { room: known, said, message, thread, root, isSeen, isBacklog, isImported: imported, dropped });
 }
 
 // What a new message says about its sender and its room.

@@ -10,7 +10,7 @@
  * @property {number} [thread] the root of a reply
  * @property {number} [root] the same, unless the reply also stands in the room
  * @property {boolean} isSeen
- * @property {boolean} isMissed whether it was written while the page had no connection
+ * @property {boolean} isBacklog whether it may have been written while the page had no connection, or was hidden
  * @property {boolean} [isImported]
  * @property {number} dropped how many old messages the room has dropped for it
  */

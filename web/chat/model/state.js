@@ -24,6 +24,8 @@ export const chat = {
   role: undefined,
   /** Whether the user sees the newest messages of a room, or of its thread `root`. main.js lets the views answer. @type {(room: import("./rooms.js").Room, root?: number) => boolean} */
   sees: () => false,
+  /** When the tab has last become visible again, by `performance.now()`. */
+  returnedAt: -Infinity,
 };
 
 /** Whether the names and flags of servers mean something to the user: an admin, or somebody who tries a cluster without accounts. */

@@ -34,8 +34,8 @@ async function tellOf({ room, message }) {
 }
 
 /** @param {News["message"]} arrival */
-function onMessage({ room, said, message, thread, root, isSeen, isMissed, isImported, dropped }) {
-  if (thread && thread === threadPanel.thread?.root) threadPanel.thread?.add(said, isImported || (!isMissed && threadPanel.isLooking(thread)));
+function onMessage({ room, said, message, thread, root, isSeen, isBacklog, isImported, dropped }) {
+  if (thread && thread === threadPanel.thread?.root) threadPanel.thread?.add(said, isImported || (!isBacklog && threadPanel.isLooking(thread)));
   if (!message) return;
   if (thread) noteRevision(room.id);
   stopsTyping(message.sender);
