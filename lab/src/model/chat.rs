@@ -4,7 +4,6 @@
 //! do, [`rules`] whether they may and what follows, and [`sight`] what each person gets to see.
 
 pub(crate) mod deed;
-pub(crate) mod language;
 pub(crate) mod later;
 pub(crate) mod mail;
 pub(crate) mod rules;
@@ -133,6 +132,10 @@ pub(crate) fn conversation(one: &str, other: &str) -> Place {
 /// The two people of a conversation; `None` for a room.
 pub(crate) fn partners(place: &str) -> Option<[&str; 2]> {
     place.split_once('+').map(Into::into)
+}
+
+pub(crate) fn language_of(version: Number) -> String {
+    format!("de-x-v{version}")
 }
 
 impl Chat {

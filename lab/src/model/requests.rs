@@ -6,7 +6,7 @@ mod kinds;
 use serde_json::{Value, json};
 
 use super::chat::deed::Deed;
-use super::chat::language::language_of;
+use super::chat::language_of;
 use super::chat::later::{GROUP, meeting_of};
 use super::chat::mail::address_of;
 use super::chat::sight::file_of;

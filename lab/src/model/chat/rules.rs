@@ -322,8 +322,15 @@ impl Chat {
         self.restore_timers(site, backup);
         for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
             self.mail.restore(name, &backup.mail);
-            person.restore_language(backup.people.get(name));
-            person.saved.extend(backup.people.get(name).into_iter().flat_map(|it| &it.saved));
+            let former = backup.people.get(name);
+            // No other site has the language.
+            if !former
+                .is_some_and(|former| former.home == site && former.language == person.language)
+            {
+                person.language.extend(former.into_iter().flat_map(|former| &former.language));
+                person.language.values_mut().for_each(|promise| *promise = Promise::May);
+            }
+            person.saved.extend(former.into_iter().flat_map(|former| &former.saved));
             person
                 .saved
                 .values_mut()

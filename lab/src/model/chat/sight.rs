@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Chat, Message, Number, Promise, Role, Room, partners};
+use super::{Chat, Message, Number, Promise, Role, Room, language_of, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
@@ -119,7 +119,9 @@ impl Chat {
         }
         if !person.is_disabled {
             sight.extend(self.sight_of_timers_and_team(who));
-            sight.extend(person.own_language());
+            sight.extend(person.language.iter().map(|(version, promise)| {
+                ((Way::Language, language_of(*version)), (*promise, Value::Null))
+            }));
             sight.insert(
                 (Way::Login, "needs_factor".into()),
                 (Promise::Must, person.needs_factor.into()),
