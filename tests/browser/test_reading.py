@@ -1,10 +1,12 @@
 """The page marks as read only what it has shown."""
 
+import time
+
 from tests.browser.test_catching_up import expect_list, post
 from tests.browser.test_parts import agree
 from tests.browser.test_search import say_all
 from tests.harness.browser import ENTER, ESCAPE, PASSWORD, Case
-from tests.harness.servers import Client
+from tests.harness.servers import Client, until
 
 REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
 # Holds back the page's requests that contain `arguments[0]`, until `release()`.
@@ -95,13 +97,20 @@ class Reading(TwoRooms):
         page.click("#side .part-head .quiet")
         expect_list(page, *texts[41:])
 
+    def post_parcels(self):
+        """Messages of one millisecond are marked together, so the 25th ends its millisecond."""
+        for number in range(1, 61):
+            post(self.bob, "plans", f"parcel {number}")
+            if number == 25:
+                posted = time.time()
+                until("the clock has moved on", lambda posted=posted: time.time() > posted + 0.002)
+
     def read_through(self, text, scroller="#scroller"):
         self.page.wait_for(f"{scroller} .body", text)
         self.page.js(SCROLL_TO, scroller, text)
 
     def test_writing_leaves_unread_what_was_not_shown(self):
-        for number in range(1, 61):
-            post(self.bob, "plans", f"parcel {number}")
+        self.post_parcels()
         page = self.log_in()
         page.click("#rooms a[href='#plans']")
         self.read_through("parcel 25")
@@ -123,8 +132,7 @@ class Reading(TwoRooms):
         page.say("back in a minute")
         page.wait_for(".message:not([data-state='sending']) .body", "back in a minute")
         page.js("freeze()")
-        for number in range(1, 61):
-            post(self.bob, "plans", f"parcel {number}")
+        self.post_parcels()
         page.until("the browser has the messages", lambda: page.js("return frozen.some(({data}) => data.includes('parcel 60'))"))
         page.js("thaw()")
         page.wait_for("#messages .new + .message .body", "parcel 1")

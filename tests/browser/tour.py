@@ -209,7 +209,7 @@ class Tour:
         self.stop("thread", "#messages .replies", shows="#thread .message ~ .message")
         self.stop("typing", lambda: self.bruno.send(b'{"type": "TYPING", "room_id": "orion"}\n'), shows="#typing:not(:empty)")
         self.stop("card", "#messages [data-person=bruno]", shows=".card")
-        self.stop("actions", *self.say(SHORT), *self.actions(), shows=".message-actions")
+        self.stop("actions", *self.say(SHORT), lambda: self.page.wait_for("#messages [data-state=safe] > .body", SHORT), *self.actions(), shows=".message-actions")
         self.then("delete-message", ".menu [name=delete]", shows=QUESTION)
         self.stop("forward", *self.actions(), ".menu [name=forward]", shows="form[name=forward] option")
         self.then("forwarded", ("form[name=forward] select", "orion"), submit("forward"), shows=f"#chat:has(.forwarded) {NOTICE}")
