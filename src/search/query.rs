@@ -274,9 +274,10 @@ impl Query {
                 let found = whole.windows(phrase.words.len()).filter(|found| phrase.matches(found));
                 marks.extend(found.take(MARKS_MAX).flat_map(|found| pieces_of(found, &words)));
             }
-            let mut in_files =
-                [&files, &whole_files].into_iter().flat_map(|it| it.windows(phrase.words.len()));
-            if marks.len() == before && !in_files.any(|it| phrase.matches(it)) {
+            let mut in_files = [&files, &whole_files]
+                .into_iter()
+                .flat_map(|names| names.windows(phrase.words.len()));
+            if marks.len() == before && !in_files.any(|found| phrase.matches(found)) {
                 return None;
             }
         }
@@ -373,8 +374,8 @@ pub(super) fn row_of(msg: &Message, tag: &str) -> String {
                 row.extend(
                     [tail]
                         .into_iter()
-                        .chain(joined.map(|it| &*it.folded))
-                        .flat_map(|it| [" ", tag, it]),
+                        .chain(joined.map(|next| &*next.folded))
+                        .flat_map(|term| [" ", tag, term]),
                 );
             }
         }

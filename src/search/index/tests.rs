@@ -51,7 +51,7 @@ impl Indexed {
             .unwrap()
             .search(
                 &query,
-                &scope(Order::Index, Some(before).filter(|it| *it < Index::MAX)),
+                &scope(Order::Index, Some(before).filter(|index| *index < Index::MAX)),
                 || false,
                 load,
             )
@@ -263,7 +263,7 @@ fn any_text_is_a_query_and_the_index_agrees_with_the_marks() {
             index.messages.iter().rev().filter(|(_, msg)| query.marks(msg, "").is_some());
         let page = index.page(&text, Index::MAX, "");
         let exact = indexes(&page).into_iter().filter(|seq| !page.similar.contains(seq));
-        assert!(exact.eq(matching.map(|it| *it.0)), "{text:?}");
+        assert!(exact.eq(matching.map(|entry| *entry.0)), "{text:?}");
     }
 }
 

@@ -448,10 +448,10 @@ impl ReplicatedStorage {
         use ImportItem as I;
         let item = Some(item)
             .filter(|it| self.now.has_rules(V0_4) || !matches!(it, I::Outline(..) | I::Limit(..)))
-            .filter(|it| self.now.has_rules(V0_5) || !it.needs_migration())
-            .filter(|it| {
+            .filter(|item| self.now.has_rules(V0_5) || !item.needs_migration())
+            .filter(|item| {
                 self.now.has_rules(V0_8)
-                    || !matches!(it, I::Change(change) if change.needs_rules_0_8())
+                    || !matches!(item, I::Change(change) if change.needs_rules_0_8())
             });
         let Some(item) = item else { return Effect::Nothing };
         self.trail.advance(self.now);

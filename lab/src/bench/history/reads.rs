@@ -134,10 +134,10 @@ const KINDS: [Kind; 9] = [
 
 /// The kinds that find their message by a similar word. An earlier release does not find it.
 const SIMILAR_KINDS: [Kind; 4] = [
-    ("later part of a word", 1, |it| it.later_part()),
-    ("other form of a word", 1, |it| it.other_form()),
-    ("other spelling of a word", 1, |it| it.other_spelling()),
-    ("common word and other form", 1, |it| it.common_and(&it.other_form()?)),
+    ("later part of a word", 1, |queries| queries.later_part()),
+    ("other form of a word", 1, |queries| queries.other_form()),
+    ("other spelling of a word", 1, |queries| queries.other_spelling()),
+    ("common word and other form", 1, |queries| queries.common_and(&queries.other_form()?)),
 ];
 
 /// Asks for the first page of queries of each kind.

@@ -223,7 +223,9 @@ fn is_valid(item: &ImportItem) -> bool {
         ImportItem::File(..) | ImportItem::Outline(..) | ImportItem::Limit(..) => true,
         ImportItem::Team(name) => name.len() <= TEAM_BYTES_MAX,
         ImportItem::Emoji(name, _) => own_name(name).as_ref() == Some(name),
-        ImportItem::Change(it) => super::organisation::tidied(it.clone(), "").as_ref() == Ok(it),
+        ImportItem::Change(change) => {
+            super::organisation::tidied(change.clone(), "").as_ref() == Ok(change)
+        }
         ImportItem::Timer(_, it) => !it.text.contains('\u{1}'),
         // It would begin tags, or a topic.
         ImportItem::Post(it) => !it.text.contains('\u{1}'),

@@ -130,7 +130,7 @@ fn check_address(msg: &Message) -> Result<(), RefusedRequest> {
             "give one e-mail address, such as anna@example.org, with only ASCII characters before its @"
         )
     };
-    fault.map_or(Ok(()), |it| Err(invalid(msg, &it).saying(text())))
+    fault.map_or(Ok(()), |fault| Err(invalid(msg, &fault).saying(text())))
 }
 
 /// The entry for the link in a mail. `None` if `asked` would change nothing, so that a link cannot fill the log.
