@@ -26,7 +26,7 @@ SUITES_ALL += replay-test regression-test deploy-quick-check web-test
 STAGES_AT_ONCE = 3
 # .ci/run skips these stages if they have passed with the same inputs. The course builds and runs nothing of src/ or lab/.
 COURSE_STAGES = course-test playground-test textbook-copy-test
-COURSE_INPUTS = course textbook docs/learn web/cluster tests/__init__.py tests/harness scripts make .ci Makefile LICENSE
+COURSE_INPUTS = course textbook web/cluster tests/__init__.py tests/harness scripts make .ci Makefile LICENSE
 COURSE_INPUTS += Cargo.toml Cargo.lock lab/Cargo.toml rust-toolchain.toml rustfmt.toml clippy.toml
 # Makes a stage use the build of `make build-tests`. The tests of the textbooks are then a part of `make workspace-test`.
 SHARED_BUILD = BUILD=true CONFIG=$(STAGE_CONFIG) FEATURES=deadlock-detection,planted-faults TEXTBOOKS_TEST=true

@@ -1,5 +1,5 @@
 # Turns what `make demo` prints into a picture in which each line appears at its time:
-#   make demo | awk -f scripts/record.awk > docs/internals/demo.svg
+#   make demo | awk -f scripts/record.awk > course/book/demo.svg
 function escaped(text) {
     gsub(/&/, "\\&amp;", text)
     gsub(/</, "\\&lt;", text)

@@ -14,7 +14,7 @@ use crate::{Result, tree};
 
 /// Files and folders that keep their paths.
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
-    docs/learn/drawings course/Cargo.toml course/src course/grader \
+    course/book/drawings course/Cargo.toml course/src course/grader \
     course/projects/Cargo.toml course/projects/src course/playground/stories \
     course/playground/src/lecture.rs course/playground/src/page course/playground/src/world \
     web/cluster/colours.css web/cluster/marks.js \
@@ -143,9 +143,9 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
 
     for project in ["node", "raft"] {
         let task = files.entry(format!("projects/{project}/README.md").into()).or_default();
-        *task = task.replace("../../../../docs/", "../../docs/");
+        *task = task.replace("../../../book/", "../../course/book/");
     }
-    let page = |name| Path::new("docs/learn").join(name);
+    let page = |name| Path::new("course/book").join(name);
     for (name, end) in lessons::LESSONS {
         let text = lessons::shorten(&read(&page(name))?.replace("\r\n", "\n"), *end);
         files.insert(page(name), text.ok_or(format!("{name} lacks the heading {end:?}"))?);
@@ -199,7 +199,7 @@ mod tests {
             }
         }
         for (file, text) in &files {
-            if ["textbook/src", "course/programs/raft", "docs"]
+            if ["textbook/src", "course/programs/raft", "course/book"]
                 .iter()
                 .any(|it| file.starts_with(it))
             {
@@ -208,8 +208,8 @@ mod tests {
                 assert!(!has_solution, "{} belongs to a project", file.display());
             }
         }
-        let plan = Path::new("docs/learn/weeks.md");
-        let whole = fs::read_to_string(root.join(plan)).unwrap().replace("course/handout/", "");
+        let plan = Path::new("course/book/weeks.md");
+        let whole = fs::read_to_string(root.join(plan)).unwrap().replace("../handout/", "../../");
         let weeks = whole.lines().filter(|line| line.starts_with("| "));
         assert_eq!(
             weeks.filter(|row| files[plan].contains(row)).count(),

@@ -1,4 +1,4 @@
-//! Hands out and grades the programming labs. `docs/learn/labs.md` is the manual.
+//! Hands out and grades the programming labs. `course/book/labs.md` is the manual.
 //!
 //! A lab is cut from the real sources by [`markers`], so it cannot go stale. Grading builds the lab's
 //! grader in a mirror of the workspace ([`tree`]) into which the student's files are laid. So neither

@@ -111,7 +111,7 @@ class Looks(Case):
                 page.attach(ROOT / "web/chat/icon.png", "[name=photo]")
                 outcome(page, "photo", "saved")
                 page.click(".sheet [title=Close]")
-                for file in ("docs/learn/classroom.png", "README.md"):
+                for file in ("course/book/classroom.png", "README.md"):
                     page.attach(ROOT / file)
                 self.look(page, "attached")
                 page.say("Here are the files.")

@@ -1,4 +1,4 @@
-//! The unchanged cores of the small programs, on a simulated network. `docs/learn/playground.md` is the manual.
+//! The unchanged cores of the small programs, on a simulated network. `course/book/playground.md` is the manual.
 //!
 //! ```text
 //!       page/*.js ─▶ exports ─┬─▶ Playground ─▶ World ─▶ Node (one for each program) ─▶ its core

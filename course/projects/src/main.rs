@@ -1,4 +1,4 @@
-//! Grades the projects. `docs/learn/projects.md` is the manual.
+//! Grades the projects. `course/book/projects.md` is the manual.
 //!
 //! The grader links none of the student's code. It starts processes, plays their clients and peers,
 //! and stands between them as a proxy. So it grades any program that speaks a project's protocol.

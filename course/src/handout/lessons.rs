@@ -1,4 +1,4 @@
-//! The pages of `docs/learn/` that students get, without the sections that quote a solution.
+//! The pages of `course/book/` that students get, without the sections that quote a solution.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -31,11 +31,11 @@ pub(super) const LESSONS: &[(&str, Option<&str>)] = &[
 ];
 
 pub(super) const PICTURES: &[&str] =
-    &["textbook/class-diagram.svg", "docs/learn/gossip.svg", "docs/learn/replay.png"];
+    &["textbook/class-diagram.svg", "course/book/gossip.svg", "course/book/replay.png"];
 
 /// A link to the script of a story or a challenge becomes a link that plays it.
 fn address_of(target: &str) -> Option<String> {
-    let script = target.strip_prefix("../../course/playground/")?.strip_suffix(".txt")?;
+    let script = target.strip_prefix("../playground/")?.strip_suffix(".txt")?;
     match script.split_once('/')? {
         ("stories", name) => Some(format!("story={name}")),
         ("challenges", name) => Some(format!("challenge={name}")),
@@ -52,7 +52,7 @@ pub(super) fn shorten(page: &str, end: Option<&str>) -> Option<String> {
 
 /// `page` with the handout's paths. Of a link to a file that it lacks, only the words stay.
 pub(super) fn relink(page: &str, has: impl Fn(&Path) -> bool) -> String {
-    let page = page.replace("../../course/handout/", "../../");
+    let page = page.replace("../handout/", "../../");
     let mut parts = page.split("](");
     let mut result = parts.next().unwrap_or_default().to_string();
     for part in parts {
@@ -74,7 +74,7 @@ pub(super) fn relink(page: &str, has: impl Fn(&Path) -> bool) -> String {
 }
 
 fn resolve(link: &str) -> PathBuf {
-    let mut path = PathBuf::from("docs/learn");
+    let mut path = PathBuf::from("course/book");
     for part in Path::new(link).components() {
         if part == Component::ParentDir {
             path.pop();
@@ -91,9 +91,9 @@ mod tests {
 
     #[test]
     fn a_link_to_a_script_plays_its_story() {
-        let page = "Play [a](../../course/playground/stories/raft-election.txt).";
+        let page = "Play [a](../playground/stories/raft-election.txt).";
         assert_eq!(relink(page, |_| false), "Play [a](../../playground.html#story=raft-election).");
-        let page = "[a](../../course/playground/challenges/any-log.txt)";
+        let page = "[a](../playground/challenges/any-log.txt)";
         assert_eq!(relink(page, |_| false), "[a](../../playground.html#challenge=any-log)");
     }
 
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn only_links_that_lead_somewhere_stay() {
-        let page = "[a](../../course/handout/x#y), [b](raft.md), [c](#z) and [d](https://e)";
+        let page = "[a](../handout/x#y), [b](raft.md), [c](#z) and [d](https://e)";
         let relinked = relink(page, |file| file == Path::new("x"));
         assert_eq!(relinked, "[a](../../x#y), b, [c](#z) and [d](https://e)");
     }

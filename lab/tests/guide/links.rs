@@ -1,9 +1,9 @@
-//! Every link leads somewhere on a hosting site, and every file in `docs/` can be reached from the README.
+//! Every link leads somewhere on a hosting site, and every file of the two books can be reached from the README.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use crate::page::{Link, Page, assert_none, files, is_markdown, manual, read, root};
+use crate::page::{BOOKS, Link, Page, assert_none, files, is_markdown, manual, read, root};
 
 /// The anchor that hosting sites give to a heading.
 fn anchor_of(heading: &str) -> String {
@@ -63,14 +63,14 @@ fn no_link_is_dead() {
 fn dead_links_of_each_kind_are_found() {
     let count = |text| faults(&Page::new("docs/internals/ring.md", text)).len();
     for alive in [
-        "[a](../use/irc.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
+        "[a](../use/rooms.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
         "[`Room::host`](../../src/domain/room.rs) [`room`](../../src/domain/room.rs)",
         "`[a](in code)` [default: none]",
     ] {
         assert_eq!(count(alive), 0, "{alive}");
     }
     for dead in [
-        "[a](irc.md)",
+        "[a](rooms.md)",
         "![a](none.png)",
         "[a](raft.md#none)",
         "[a](#none)",
@@ -96,7 +96,7 @@ fn the_readme_leads_to_every_page_and_picture() {
             next.extend(targets.map(|target| page.follow(target)));
         }
     }
-    let lost = files("docs").into_iter().filter(|path| !reached.contains(path));
+    let lost = BOOKS.into_iter().flat_map(files).filter(|path| !reached.contains(path));
     assert_none(lost.map(|path| format!("no link leads to {}", path.display())));
 }
 
@@ -107,7 +107,8 @@ fn the_pages_that_the_code_names_exist() {
         let Ok(text) = std::fs::read_to_string(root().join(&path)) else { continue };
         let words = text.split(|c: char| !is_in_name(c) && !"/.-".contains(c));
         let words = words.map(|word| word.trim_end_matches('.'));
-        for page in words.filter(|word| word.starts_with("docs/") && is_markdown(word.as_ref())) {
+        let in_books = words.filter(|word| BOOKS.iter().any(|book| word.starts_with(book)));
+        for page in in_books.filter(|word| is_markdown(word.as_ref())) {
             assert!(root().join(page).exists(), "{} names {page}", path.display());
         }
     }

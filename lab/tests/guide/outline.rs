@@ -10,7 +10,7 @@ const UNLIMITED: [&str; 9] = [
     "course",
     "textbook",
     "docs/internals",
-    "docs/learn",
+    "course/book",
     "docs/reference/http-api.md",
     "docs/reference/protocol.md",
     "docs/reference/messages.md",
@@ -46,7 +46,7 @@ fn each_page_has_one_title_and_is_no_fragment() {
 
 #[test]
 fn ten_exercises_have_a_command_and_a_question_each() {
-    let page = read("docs/internals/exercises.md");
+    let page = read("course/book/exercises.md");
     let exercises: Vec<&str> = page.split("\n## ").skip(1).collect();
     assert_eq!(exercises.len(), 10);
     for (number, exercise) in (1..).zip(exercises) {

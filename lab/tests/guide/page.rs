@@ -23,7 +23,10 @@ pub(crate) fn files(folder: impl AsRef<Path>) -> Vec<PathBuf> {
         .collect()
 }
 
-/// The pages in `docs/`, and those that lead there.
+/// The folders of the manual and of the course.
+pub(crate) const BOOKS: [&str; 2] = ["docs", "course/book"];
+
+/// The pages of both books, and those that lead there.
 pub(crate) fn manual() -> Vec<Page> {
     let others = [
         "README.md",
@@ -36,7 +39,7 @@ pub(crate) fn manual() -> Vec<Page> {
         "web/README.md",
     ];
     let others = others.map(PathBuf::from);
-    let paths = files("docs").into_iter().chain(others).filter(|path| is_markdown(path));
+    let paths = BOOKS.into_iter().flat_map(files).chain(others).filter(|path| is_markdown(path));
     paths.map(|path| Page::new(&path, &read(&path))).collect()
 }
 

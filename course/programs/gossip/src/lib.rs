@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Read `message`, then `baselines`, which has the two simple ways, and then `plumtree`. [`simulation`] runs them on an `overlay` of
-//! links, [`chat`] runs the trees on threads and sockets, and `docs/learn/gossip.md` is the lesson.
+//! links, [`chat`] runs the trees on threads and sockets, and `course/book/gossip.md` is the lesson.
 //! The code between `LAB` and `END LAB` is what the lab asks you to write.
 
 mod baselines;

@@ -52,10 +52,10 @@ fn an_idle_node_gets_as_many_messages_among_200_nodes_as_among_10() {
 #[test]
 fn the_lesson_shows_what_the_program_prints() {
     let printed = |args| String::from_utf8(program(args).stdout).unwrap();
-    let (table, lesson) = (printed(&[]), include_str!("../../../../docs/learn/gossip.md"));
+    let (table, lesson) = (printed(&[]), include_str!("../../../book/gossip.md"));
     assert!(table.contains("trees") && lesson.contains(&table), "{table}");
-    let is_current = printed(&["picture"]) == include_str!("../../../../docs/learn/gossip.svg");
-    assert!(is_current, "make gossip OPTIONS=picture >docs/learn/gossip.svg");
+    let is_current = printed(&["picture"]) == include_str!("../../../book/gossip.svg");
+    assert!(is_current, "make gossip OPTIONS=picture >course/book/gossip.svg");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A chat on Raft, written to be read. `docs/learn/textbook-raft.md` is the guided tour.
+//! A chat on Raft, written to be read. `course/book/textbook-raft.md` is the guided tour.
 //!
 //! Read the modules in this order. The first four have no socket, file, clock or thread.
 //!

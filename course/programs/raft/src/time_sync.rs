@@ -1,4 +1,4 @@
-//! The time of day, corrected by SNTP. `docs/learn/clocks.md` is the lesson.
+//! The time of day, corrected by SNTP. `course/book/clocks.md` is the lesson.
 //!
 //! ```text
 //!   this server   t1 ╲             ╱ t4      Each side reads only its own clock.

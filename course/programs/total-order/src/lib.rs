@@ -11,7 +11,7 @@
 //! `ordering`, `storage` and `node`. `server` runs them on threads, and `client` is the other end.
 //!
 //! The protocol is naive on purpose. `tests/failures.rs` shows where it loses a message or splits,
-//! and `docs/learn/textbook-total-order.md` is the guided tour.
+//! and `course/book/textbook-total-order.md` is the guided tour.
 
 mod cli;
 mod client;
