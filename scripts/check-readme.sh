@@ -5,7 +5,8 @@ cd "$(dirname "$0")/.."
 
 # The lines of the code blocks in the language $1, in the files that follow.
 blocks() { language=$1 && shift && awk -v fence='```'"$language" '$0 == fence { on = 1; next } /^```$/ { on = 0 } on' "$@"; }
-commands=$(blocks sh README.md docs/internals/README.md | sed 's/ *#.*//')
+designs() { awk '/^## / { on = $0 == "## The three designs" } on' docs/internals/architecture.md; }
+commands=$(designs | blocks sh README.md - | sed 's/ *#.*//')
 log=$(mktemp) data=$(mktemp -d)
 cluster=
 stop() {

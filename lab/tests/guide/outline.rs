@@ -1,21 +1,27 @@
-//! Each page is whole and short, and pages of one kind have one outline.
+//! Each page is whole, each folder keeps its budget of words, and the designs have one outline.
+
+use std::collections::BTreeMap;
 
 use crate::commands::commands;
 use crate::page::{Page, assert_none, manual, read};
 
-/// The most words of a page that is read from top to bottom. A longer one has two topics.
-const PAGE_WORDS_MAX: usize = 2_000;
-/// The course, the internals and the reference pages, which have no limit.
-const UNLIMITED: [&str; 9] = [
-    "course",
-    "textbook",
-    "docs/internals",
-    "course/book",
-    "docs/reference/http-api.md",
-    "docs/reference/protocol.md",
-    "docs/reference/messages.md",
+/// The most words of each folder's written pages. The budgets are generous, because compressed sentences are worse than long pages.
+const BUDGETS: [(&str, usize); 7] = [
+    ("docs", 4_000),
+    ("docs/use", 11_000),
+    ("docs/admin", 8_000),
+    ("docs/operate", 24_000),
+    ("docs/integrate", 10_000),
+    ("docs/reference", 28_000),
+    ("docs/internals", 28_000),
+];
+/// The pages that list what the code has, and grow with it.
+const LISTS: [&str; 5] = [
     "docs/settings.md",
-    "CHANGELOG.md",
+    "docs/reference/commands.md",
+    "docs/reference/limits.md",
+    "docs/reference/messages.md",
+    "docs/reference/metrics.md",
 ];
 
 /// Counts as `wc -w` does, without the bars of tables.
@@ -24,13 +30,19 @@ fn words(text: &str) -> usize {
 }
 
 #[test]
-fn each_page_is_short() {
-    let mut pages = manual();
-    pages.retain(|page| !UNLIMITED.iter().any(|path| page.path.starts_with(path)));
-    pages.retain(|page| words(&page.text) > PAGE_WORDS_MAX);
-    assert_none(
-        pages.iter().map(|it| format!("{} has {} words", it.path.display(), words(&it.text))),
-    );
+fn each_folder_keeps_its_budget() {
+    let mut totals: BTreeMap<String, usize> = BTreeMap::new();
+    for page in manual() {
+        if page.path.starts_with("docs") && !LISTS.iter().any(|list| page.path.starts_with(list)) {
+            let folder = page.path.parent().unwrap().display().to_string();
+            *totals.entry(folder).or_default() += words(&page.text);
+        }
+    }
+    let budgets = BTreeMap::from(BUDGETS);
+    assert_none(totals.iter().filter_map(|(folder, total)| {
+        let budget = budgets.get(folder.as_str()).copied().unwrap_or(0);
+        (*total > budget).then(|| format!("{folder} has {total} words, and a budget of {budget}"))
+    }));
 }
 
 #[test]
@@ -59,9 +71,14 @@ fn ten_exercises_have_a_command_and_a_question_each() {
 #[test]
 fn each_design_has_the_same_outline() {
     let outline = ["Idea", "One message", "Promise", "Price", "What breaks it", "What is left out"];
-    for design in ["ring", "sequencer", "raft"] {
-        let page = read(format!("docs/internals/{design}.md"));
-        let headings = page.lines().filter_map(|line| line.strip_prefix("## "));
+    for (design, page, prefix, suffix) in [
+        ("ring", "ring", "## ", ""),
+        ("sequencer", "raft", "### ", " (`sequencer`)"),
+        ("raft", "raft", "## ", ""),
+    ] {
+        let page = read(format!("docs/internals/{page}.md"));
+        let headings =
+            page.lines().filter_map(|line| line.strip_prefix(prefix)?.strip_suffix(suffix));
         let common: Vec<&str> = headings.filter(|heading| outline.contains(heading)).collect();
         assert_eq!(common, outline, "{design}");
     }

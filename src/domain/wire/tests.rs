@@ -23,7 +23,7 @@ use crate::domain::{
 use crate::error::RequestError;
 
 const MESSAGES: &str = include_str!("../../../docs/reference/messages.md");
-const PROTOCOL: &str = include_str!("../../../docs/reference/protocol.md");
+const PROTOCOL: &str = include_str!("../../../docs/integrate/protocol.md");
 
 /// The code block of the protocol's page that begins with `start`, without `start`.
 fn block(start: &str) -> &'static str {

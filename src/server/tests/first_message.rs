@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::domain::{Kind, Message};
 use crate::server::test_cluster::{TestCluster, got};
 
-const PROTOCOL: &str = include_str!("../../../docs/reference/protocol.md");
+const PROTOCOL: &str = include_str!("../../../docs/integrate/protocol.md");
 
 #[test]
 fn the_protocol_lists_exactly_the_types_that_need_no_client_join() {
