@@ -15,7 +15,7 @@ WITHOUT_ERASE = 2a139b9
 
 ##@ Before a release
 
-package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install --locked cargo-deb)
+package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install --locked cargo-deb@3.8.0)
 	@deploy/package.sh
 
 package-test: ## follow docs/operate/install.md with the package, on containers with systemd (root, Docker, chromium-driver)

@@ -4,10 +4,12 @@ on:
   push:
     branches: [main]
   pull_request:
+  # release.yml waits for these jobs.
+  workflow_call:
 permissions:
   contents: read
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 defaults:
   run:
@@ -19,7 +21,7 @@ jobs:
     outputs:
       list: ${{ steps.stages.outputs.list }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: stages
         run: make --silent list-stages | jq --raw-input --slurp --raw-output '"list=\([scan("\\S+")] + ["readme-test", "network-test"])"' >>"$GITHUB_OUTPUT"
 
@@ -39,7 +41,7 @@ jobs:
     env:
       CARGO_INCREMENTAL: 0
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
         with:
@@ -51,7 +53,7 @@ jobs:
     timeout-minutes: 45
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
       - run: source .ci/tools && make lint advisories

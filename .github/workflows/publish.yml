@@ -1,4 +1,4 @@
-# When a draft of release.yml is published: its images go to the repository's registry, and its playground to GitHub Pages.
+# When a draft of release.yml is published: its images go to the repository's registry, and its site to GitHub Pages.
 # Nothing is built again. Checked with actionlint, but not yet run on GitHub.
 name: Publish
 on:
@@ -12,6 +12,8 @@ defaults:
 env:
   GH_TOKEN: ${{ github.token }}
   GH_REPO: ${{ github.repository }}
+  # The ref of a release event is sometimes empty.
+  TAG: ${{ github.event.release.tag_name }}
 
 jobs:
   image:
@@ -20,10 +22,12 @@ jobs:
       contents: read
       packages: write
     steps:
-      - run: gh release download "$GITHUB_REF_NAME" && sha256sum --check SHA256SUMS
+      - run: gh release download "$TAG" && sha256sum --check SHA256SUMS
       - run: |
-          version=${GITHUB_REF_NAME#v}
+          version=${TAG#v}
+          # release.yml has written the same name into compose.yaml.
           image=ghcr.io/${GITHUB_REPOSITORY,,}:$version
+          grep --fixed-strings "$image}" compose.yaml
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           for arch in amd64 arm64; do
             docker load --input "roundtable-$version-image-$arch.tar.gz"
@@ -32,7 +36,7 @@ jobs:
           done
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
 
-  playground:
+  site:
     runs-on: ubuntu-latest
     permissions:
       contents: read
@@ -42,9 +46,9 @@ jobs:
       name: github-pages
       url: ${{ steps.pages.outputs.page_url }}
     steps:
-      - run: mkdir site && gh release download "$GITHUB_REF_NAME" --pattern playground.html --output site/index.html
-      - uses: actions/upload-pages-artifact@v3
+      - run: gh release download "$TAG" --pattern 'roundtable-*-site.tar.gz' --output - | tar --extract --gzip
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
       - id: pages
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -8,6 +8,6 @@ runs:
         apt-get install -qq -y --no-install-recommends python3-venv
         git config --global --add safe.directory "$PWD"
       shell: bash
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
