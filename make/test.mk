@@ -22,7 +22,7 @@ OPERATION_TESTS = 4
 # Stages that only compute come last, so that no core is idle at the end.
 SUITES_ALL = test course-test test-browser model-torture-test operation-test sites-test workspace-test push-test acme-test bots-test
 SUITES_ALL += test-api mail-test login-test team-test playground-test process-test slow-unit-test model-test textbook-copy-test
-SUITES_ALL += replay-test regression-test deploy-quick-check web-test
+SUITES_ALL += replay-test regression-test deploy-quick-check web-test site-test
 STAGES_AT_ONCE = 3
 # .ci/run skips these stages if they have passed with the same inputs. The course builds and runs nothing of src/ or lab/.
 COURSE_STAGES = course-test playground-test textbook-copy-test
@@ -39,7 +39,7 @@ SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
 .PHONY: texts web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
-.PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs
+.PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs site site-test
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
@@ -150,6 +150,14 @@ advisories: ## compare the dependencies with the RustSec database, which it down
 
 docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
 	cargo doc --locked --workspace --no-deps --document-private-items
+
+site: ### build the manual and the course with their search, and the playground; start at target/site/index.html (mdBook)
+	@scripts/build-site.py '$(BUILT)/site'
+	@$(MAKE) --no-print-directory playground PAGE='$(BUILT)/site/playground.html'
+	@echo 'Open $(BUILT)/site/index.html'
+
+site-test: ## build the site without the playground, and check its links and its search (mdBook, Node)
+	$(UNITTEST) tests/site
 
 # Targets of earlier releases, which run parts of the above.
 

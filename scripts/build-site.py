@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+"""Builds the site with mdBook: the manual, the course, and the files of the repository to which they link.
+
+usage: scripts/build-site.py FOLDER
+
+The site has the layout of the repository, so it needs no address, and the Markdown needs no special links. It consists of three books.
+The manual and the course each have a search. The third book surrounds them: it has the README, and shows each linked file as a page.
+"""
+
+import json
+import posixpath
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+BOOKS = {"docs": "The Roundtable manual", "course/book": "The Roundtable course"}
+PICTURES = (".gif", ".png", ".svg")
+LANGUAGES = {".rs": "rust", ".py": "python", ".js": "javascript", ".sh": "bash", ".yml": "yaml", ".yaml": "yaml", ".toml": "ini"}
+# A block of code, a span of code, or the target of a relative link. The first two are matched only to skip them.
+LINK = re.compile(r"^ *(`{3,}).*?^ *\1$|(`+)[^\n]*?\2|(?<=\]\()(?P<target>[^\s():#]+)(?P<anchor>#[^\s()]*)?(?=\))", re.DOTALL | re.MULTILINE)
+STORY = re.compile(r"course/playground/(stories|challenges)/([\w-]+)\.txt")
+# `make site` replaces this page with the playground.
+PLAYGROUND = "# The playground\n\nThis copy of the site was built without the playground. `make site` includes it.\n"
+# The file by which this script recognises a folder that it may replace.
+MARK = ".roundtable-site"
+SETTINGS = """
+[build]
+use-default-preprocessors = false
+
+[output.html]
+smart-punctuation = false
+no-section-label = true
+print.enable = false
+fold.enable = true
+playground.runnable = false
+"""
+
+
+class Site:
+    """The pages and pictures that are reachable from the README, by their paths in the site."""
+
+    def __init__(self) -> None:
+        # Ignored files, such as keys and `.env`, must not be published.
+        listing = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
+        self.files = {name for name in listing.split("\0") if (ROOT / name).is_file()}
+        self.folders: dict[str, set[str]] = {}
+        for name in self.files:
+            while name:
+                self.folders.setdefault(posixpath.dirname(name), set()).add(name)
+                name = posixpath.dirname(name)
+        self.contents: dict[str, bytes] = {"playground.md": PLAYGROUND.encode()}
+        self.titles: dict[str, str] = {}
+        self.pending = ["", *(name for name in self.files if book_of(name))]
+        while self.pending:
+            self.add(self.pending.pop())
+
+    def path_of(self, name: str) -> str:
+        """Where the site has the file or folder `name`."""
+        if posixpath.basename(name) == "README.md":
+            name = posixpath.dirname(name)
+        if name in self.folders:
+            name = posixpath.join(name, "index.md")
+        elif not name.endswith((".md", *PICTURES)):
+            name += ".md"
+        # GitHub Pages leaves out hidden files.
+        return re.sub(r"(^|/)\.", r"\1dot-", name)
+
+    def add(self, name: str) -> None:
+        if posixpath.basename(name) == "README.md":
+            name = posixpath.dirname(name)
+        path = self.path_of(name)
+        if path in self.contents:
+            return
+        if name.endswith(PICTURES):
+            self.contents[path] = (ROOT / name).read_bytes()
+            return
+        if name in self.folders:
+            text = self.folder_page(name)
+        elif name.endswith(".md"):
+            text = self.markdown_page(name)
+        else:
+            text = source_page(name)
+        self.contents[path] = text.encode()
+        self.titles[path] = name
+
+    def markdown_page(self, name: str) -> str:
+        def relink(found: re.Match[str]) -> str:
+            if not found["target"]:
+                return found[0]
+            # The handout's README becomes the README of a repository.
+            folder = "" if name == "course/handout/README.md" else posixpath.dirname(name)
+            return self.link(name, posixpath.normpath(posixpath.join(folder, found["target"]))) + (found["anchor"] or "")
+
+        return LINK.sub(relink, (ROOT / name).read_text())
+
+    def folder_page(self, name: str) -> str:
+        """The folder's README, and a list of its files."""
+        readme = posixpath.join(name, "README.md")
+        text = self.markdown_page(readme) if readme in self.files else f"# `{name}/`\n"
+        if not name or name in BOOKS:
+            return text
+        entries = sorted(self.folders[name] - {readme})
+        return text + "\n---\n\n" + "".join(f"* [`{posixpath.basename(entry)}`]({self.link(name, entry)})\n" for entry in entries)
+
+    def link(self, page: str, target: str) -> str:
+        """The relative link from `page` to `target`, which is added to the site."""
+        anchor = ""
+        if book_of(page) == "course/book" and (story := STORY.fullmatch(target)):
+            path, anchor = "playground.html", f"#{'story' if story[1] == 'stories' else 'challenge'}={story[2]}"
+        elif posixpath.basename(target) == "SUMMARY.md":
+            path = posixpath.join(posixpath.dirname(target), "toc.html")
+        elif target in self.files or target in self.folders:
+            self.pending.append(target)
+            path = self.path_of(target)
+        else:
+            sys.exit(f"{page} links to {target}, which does not exist")
+        return posixpath.relpath(path, posixpath.dirname(self.path_of(page)) or ".") + anchor
+
+    def summary(self) -> str:
+        """The contents of the surrounding book: the other books, and a tree of the files."""
+        lines = ["# Contents\n", "- [Roundtable](index.md)", "- [The manual](docs/index.md)", "- [The course](course/book/index.md)"]
+        lines += ["- [The playground](playground.md)", "\n# Source files\n"]
+        pages = {name: path for path, name in self.titles.items() if name and not book_of(path)}
+        parents = {parent.as_posix() for name in pages for parent in Path(name).parents[:-1]}
+        for name in sorted(parents | set(pages), key=lambda name: name.split("/")):
+            lines.append(f"{'  ' * name.count('/')}- [`{posixpath.basename(name)}`]({pages.get(name, '')})")
+        return "\n".join(lines) + "\n"
+
+
+def book_of(path: str) -> str:
+    """The folder of the manual or the course if `path` is in it, and otherwise the empty text."""
+    return next((book for book in BOOKS if path.startswith(book + "/")), "")
+
+
+def source_page(name: str) -> str:
+    try:
+        code = (ROOT / name).read_text()
+    except UnicodeDecodeError:
+        return f"# `{name}`\n\nThis file is no text. The repository has it.\n"
+    fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", code))])
+    return f"# `{name}`\n\n{fence}{LANGUAGES.get(Path(name).suffix, 'text')}\n{code.rstrip()}\n{fence}\n"
+
+
+def build(title: str, contents: dict[str, bytes], folder: Path, *, has_search: bool) -> None:
+    """Runs mdBook on `contents`, and replaces `folder` with the result."""
+    with tempfile.TemporaryDirectory() as work:
+        for path, content in contents.items():
+            file = Path(work, "src", path)
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(content)
+        Path(work, "book.toml").write_text(f"[book]\ntitle = {json.dumps(title)}\n{SETTINGS}search.enable = {json.dumps(has_search)}\n")
+        subprocess.run(["mdbook", "build", "--dest-dir", folder, work], check=True)
+
+
+def main() -> None:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    if not shutil.which("mdbook"):
+        sys.exit("The site needs mdBook: cargo install --locked mdbook@0.5.2")
+    folder = Path(sys.argv[1]).resolve()
+    if folder.exists() and any(folder.iterdir()) and not (folder / MARK).exists():
+        sys.exit(f"{folder} holds other files; name a new folder")
+    site = Site()
+    outside = {path: content for path, content in site.contents.items() if not book_of(path)}
+    # The two books replace these start pages.
+    outside |= {f"{book}/index.md": b"" for book in BOOKS} | {"SUMMARY.md": site.summary().encode()}
+    try:
+        build("Roundtable", outside, folder, has_search=False)
+        for book, title in BOOKS.items():
+            inside = {path.removeprefix(book + "/"): content for path, content in site.contents.items() if book_of(path) == book}
+            build(title, inside, folder / book, has_search=True)
+    finally:
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / MARK).touch()
+
+
+if __name__ == "__main__":
+    main()
