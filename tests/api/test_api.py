@@ -35,7 +35,7 @@ class Api(unittest.TestCase):
         return self.enterContext(Client(self.servers[0], "alice", PASSWORD, rooms))
 
     def test_each_example_of_the_manual(self):
-        blocks = re.findall(r"```console\n(.*?)```", "".join((ROOT / f"docs/reference/{page}.md").read_text() for page in ["http-api", "events"]), re.DOTALL)
+        blocks = re.findall(r"```console\n(.*?)```", (ROOT / "docs/integrate/http-api.md").read_text(), re.DOTALL)
         steps = [step.partition("\n") for block in blocks for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]]
         env = {
             **ENV,

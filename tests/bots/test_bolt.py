@@ -30,7 +30,7 @@ class Bolt(TeamCase):
 
     def test_the_bot_of_the_manual(self):
         bot, mika = self.bot("manual"), self.mika("hall")
-        [program] = re.findall(r"```python\n(.*?) *```", (ROOT / "docs/use/bots.md").read_text(), re.DOTALL)
+        [program] = re.findall(r"```python\n(.*?) *```", (ROOT / "docs/integrate/bots.md").read_text(), re.DOTALL)
         env = {**os.environ, "SLACK_API_URL": f"https://{CHAT}/api/", "SLACK_BOT_TOKEN": bot.token, "SSL_CERT_FILE": str(self.authority)}
         self.start(sys.executable, "-c", textwrap.dedent(program), env=env)
         mika.ask("TEAM", content={"kind": "command", "name": "deploy", "bot": "manual"})

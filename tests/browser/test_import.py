@@ -30,7 +30,7 @@ class Command(unittest.TestCase):
         report = cluster.operate("import", "slack", slack(self.folder)).stdout
         for words in (f"Imported: {counts}", "bob is bob-2", "anna.berg is anna-berg", ":our-logo:", "wait for an invitation: 3"):
             self.assertIn(words, report)
-        self.assertIn(report, (ROOT / "docs/operate/import.md").read_text())
+        self.assertIn(report, (ROOT / "docs/admin/import.md").read_text())
 
         server.kill()
         server.start()

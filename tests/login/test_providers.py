@@ -11,7 +11,7 @@ from tests.harness.doors import THREE, ask, come_back, post, sign_on
 from tests.harness.providers import CLIENT, Mock, flags_for
 from tests.harness.servers import Client
 
-MANUAL = Path(__file__).parents[2] / "docs/operate/providers.md"
+MANUAL = Path(__file__).parents[2] / "docs/admin/sign-on.md"
 UUID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 # Takes away what the mock would add.
 BARE = {"preferred_username": None, "groups": None}
