@@ -107,6 +107,9 @@ class NewTeam(Case):
         other.wait_for("#me", "Jürgen Groß")
 
         admin.click("#step-import")
+        admin.wait_for(".stages", "Export your history")
+        self.assertNotIn("--", admin.js("return document.querySelector('.sheet').innerText"))
+        admin.click(".sheet summary")
         admin.wait_for(".sheet .command", "roundtable import slack")
         admin.screenshot("import-step")
         admin.press(ESCAPE)

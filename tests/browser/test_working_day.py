@@ -121,7 +121,7 @@ class WorkingDay(MailCase, TeamCase):
         anna.wait_for("input[name=link]")
         link = anna.js("return document.querySelector('input[name=link]').value")
         self.assertIn("#invitation=jose-muller:", link)
-        anna.type("input[name=link]", ESCAPE)
+        anna.click(".sheet [title=Close]")
         jose.go(link.replace(self.servers.url(0), self.servers.url(1)))
         jose.type("#new-password", PASSWORD)
         jose.type("#new-again", PASSWORD + ENTER)

@@ -65,7 +65,7 @@ def admin_tab(name):
 
 
 def account_of(name):
-    return "#show-admin", f".sheet .rows [data-of={name}]"
+    return *admin_tab("people"), f".sheet .rows [data-of={name}]"
 
 
 class Tour:
@@ -193,7 +193,7 @@ class Tour:
         self.stop("wrong-password", lambda: self.log_in("anna", LONG), shows="#welcome-error")
         self.stop("first-steps", lambda: self.log_in("anna"), shows="#first-steps")
         self.stop("name-the-team", "#step-name", shows="form[name=team]")
-        self.stop("import", "#step-import", shows=".sheet .command")
+        self.stop("import", "#step-import", ".sheet summary", shows=".sheet .command")
         self.stop("room", "#greeting-close", shows="#talk:has(#greeting[hidden]) .linked .source")
 
     def actions(self):
@@ -303,8 +303,9 @@ class Tour:
         self.do(".question .plain", ("#field", ""))
 
     def people(self):
-        invite = ("#show-admin", ".sheet .bar .primary")
-        self.stop("admin-people", "#show-admin", shows=".sheet .rows li")
+        invite = (*admin_tab("people"), ".sheet .bar .primary")
+        self.stop("admin-menu", "#show-admin", shows="#admin nav")
+        self.stop("admin-people", *admin_tab("people"), shows=".sheet .rows li")
         self.stop("admin-invite", *invite, shows="form[name=invite]")
         self.then("admin-same-name", ("[name=full]", PEOPLE["bruno"]), submit("invite"), shows=QUESTION)
         self.stop("admin-name-of-group", *invite, ("[name=full]", "Socii"), submit("invite"), shows=QUESTION)
@@ -335,6 +336,7 @@ class Tour:
         self.stop("admin-revoke-webhook", *admin_tab("webhooks"), submit("revoke"), shows=QUESTION)
         self.stop("admin-commands", *admin_tab("commands"), shows="form[name=command]")
         self.then("admin-take-command", ("input[name=command]", "signum"), ("[name=bot]", "nuntius"), submit("command"), shows=QUESTION)
+        self.stop("admin-import", *admin_tab("import"), shows=".stages")
         self.stop("admin-audit", *admin_tab("audit"), shows=".audit li")
 
     def second_factor(self):

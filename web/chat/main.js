@@ -11,7 +11,7 @@ import { rootOf } from "./messages/commands.js";
 import { Connection } from "./session/connection.js";
 import { titles } from "./model/directory.js";
 import { $, isComposing, letterOf } from "./widgets/dom.js";
-import { focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
+import { dismiss, focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
 import { Entrance, invitation } from "./account/entrance.js";
 import { offerMail } from "./account/mail.js";
 import { showHowToGetAccount } from "./account/no_account.js";
@@ -102,6 +102,10 @@ function onGone(id) {
   go.replaceLostRoom();
 }
 
+const isAdminAddress = (hash) => /^#\/admin(\/|$)/.test(hash);
+const openAdministration = async (hash) => (await import("./admin/admin.js")).showAdministration(hash);
+const leaveAdministration = () => $("admin") && dismiss($("admin"));
+
 // Any other address keeps the open room.
 function followAddress(hash) {
   const [link, place, { roster }] = [linkIn(hash), placeAt(hash), chat];
@@ -111,6 +115,7 @@ function followAddress(hash) {
     search.open();
     focusOn();
   }
+  if (isAdminAddress(hash)) roster.settled.then(() => roster === chat.roster && openAdministration(hash));
   if (place) roster.settled.then(() => roster === chat.roster && roster.isKept && showPlace(place));
 }
 
@@ -365,7 +370,7 @@ for (const [step, item] of Object.entries({ help: "show-help", notify: "notifica
 $("get-account").onclick = showHowToGetAccount;
 $("shade").onclick = go.closeDrawer;
 addConversation.onclick = go.showPeople;
-$("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration();
+$("show-admin").onclick = () => openAdministration();
 $("invite").onclick = go.showInvitation;
 $("visit").onclick = () => chat.roster.release(chat.present);
 $("to-end").onclick = () => (go.timeline.hasUnreadAbove ? open(chat.present.id) : go.toEnd());
@@ -389,7 +394,11 @@ offerOwnMenu({
     if (!chat.session) endPush();
   },
 });
-onNotificationClick((id, seq) => chat.present && isRoom(id) && open(id, seq));
+onNotificationClick((id, seq) => {
+  if (!chat.present || !isRoom(id)) return;
+  leaveAdministration();
+  open(id, seq);
+});
 
 document.onkeydown = (event) => {
   if ($("chat").hidden || hasDialog() || event.defaultPrevented || isComposing(event)) return;
@@ -413,8 +422,9 @@ document.onkeydown = (event) => {
 
 onAddress((hash) => {
   const id = hash.slice(1).toLowerCase();
+  if (!isAdminAddress(hash)) leaveAdministration();
   if (invitation()) location.reload();
-  else if (chat.present && (linkIn(hash) || placeAt(hash) || hash === SEARCH_HASH)) followAddress(hash);
+  else if (chat.present && (linkIn(hash) || placeAt(hash) || hash === SEARCH_HASH || isAdminAddress(hash))) followAddress(hash);
   else if (chat.present && isRoom(id)) open(id);
 });
 // The user may have mended a certificate in another window.

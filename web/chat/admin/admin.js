@@ -1,14 +1,17 @@
-// The dialog for admins: people, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
+// What admins manage: people, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
 
 import { askWithProof } from "../account/proof.js";
+import { AdminPage } from "./admin_page.js";
 import { auditView } from "./admin_audit.js";
 import { commandsView } from "./admin_commands.js";
 import { emojiView } from "./admin_emoji.js";
 import { groupsView } from "./admin_groups.js";
 import { home } from "../model/home.js";
-import { chat } from "../model/state.js";
+import { ask, chat } from "../model/state.js";
+import { warn } from "../shell/notice.js";
 import { paged, rowOf, searchField } from "../widgets/paged.js";
-import { importView, linkForm, namingForm, teamView } from "./admin_team.js";
+import { importView } from "./admin_import.js";
+import { linkForm, namingForm, teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
@@ -27,19 +30,46 @@ import { ENGLISH, language, t, tc, tn } from "../text/language.js";
 const ROWS_MAX = 100;
 
 const ROLES = { restricted: tc("role", "restricted guest"), guest: tc("role", "guest"), member: tc("role", "member"), moderator: tc("role", "moderator"), admin: tc("role", "admin") };
-const TABS = { people: t("People"), team: t("Team"), groups: t("Groups"), emoji: t("Emoji"), webhooks: t("Webhooks"), commands: t("Commands"), audit: t("Audit") };
 
-export function showAdministration() {
-  new Administration(chat.session.name).showPeople();
+/**
+ * The menu of the page. A section that `needsHome` is offered only if the servers keep the team's settings.
+ * @type {(import("./admin_page.js").Section & {needsHome?: boolean, view: (admin: Administration) => Node[] | Promise<Node[]>})[]}
+ */
+const SECTIONS = [
+  { name: "people", title: t("People"), sign: "people", view: (admin) => admin.peopleView() },
+  { name: "team", title: t("Team"), sign: "sliders", needsHome: true, view: teamView },
+  { name: "groups", title: t("Groups"), sign: "at", needsHome: true, view: groupsView },
+  { name: "emoji", title: t("Emoji"), sign: "react", needsHome: true, view: (admin) => home.refresher.load().then(() => emojiView(admin)) },
+  { name: "webhooks", title: t("Webhooks"), sign: "copy", view: webhooksView },
+  { name: "commands", title: t("Commands"), sign: "code", needsHome: true, view: commandsView },
+  { name: "import", title: t("Import history"), sign: "tray", view: importView },
+  { name: "audit", title: t("Audit"), sign: "list", view: (admin) => auditView(admin.ask) },
+];
+
+/** The administration that was last opened as a page. @type {Administration | undefined} */
+let ofPage;
+
+/** @param {string} [hash] the address of a section, or of a person in it */
+export async function showAdministration(hash = "") {
+  // After a reload, the page knows neither yet.
+  const role = chat.role ?? (await ask("ACCOUNT", { kind: "own" }).catch(() => ({}))).role;
+  if (role !== "admin") return warn(t("Only admins can open the administration."));
+  if (home.version === 0) await home.refresher.load();
+  const sections = SECTIONS.filter(({ needsHome }) => home.isKept || !needsHome);
+  if (!ofPage?.sheet.dialog.open) ofPage = new Administration(chat.session.name, new AdminPage(sections, (name) => ofPage.showSection(name)));
+  const [, , section, user] = hash.split("/");
+  if (!sections.some(({ name }) => name === section)) return ofPage.sheet.showMenu();
+  await ofPage.showSection(section);
+  const person = section === "people" && isName(user ?? "") && (await ofPage.ask("PEOPLE", { names: [user] }).catch(() => ({}))).people?.[0];
+  return person && ofPage.showPerson(person);
 }
 
 export class Administration {
-  sheet = new Sheet(t("Administration"));
-  ask = askWithProof(this.sheet.dialog);
-
-  /** @param {string} me */
-  constructor(me) {
+  /** @param {string} me @param {Sheet | AdminPage} [sheet] A single task, such as an invitation, needs only a dialog. */
+  constructor(me, sheet = new Sheet(t("Administration"))) {
     this.me = me;
+    this.sheet = sheet;
+    this.ask = askWithProof(sheet.dialog);
     // A first step may be done now.
     this.sheet.dialog.addEventListener("close", () => chat.roster?.offered && home.refresher.now());
   }
@@ -86,7 +116,7 @@ export class Administration {
   /** @param {Person} person @returns {Row} */
   #rowOf(person) {
     const title = person.display_name ?? person.name;
-    const open = () => this.sheet.show(title, async () => personView(this, { ...person, ...(await this.account(person.name)) }), () => this.showPeople());
+    const open = () => this.showPerson(person);
     return { title, note: [`@${person.name}`, ROLES[person.restricted ? "restricted" : person.role] ?? person.role, person.state].filter(Boolean).join(" · "), open, person: person.name };
   }
 
@@ -97,23 +127,27 @@ export class Administration {
     return { rows: people.map((one) => rowOf(this.#rowOf({ ...one, state: one.disabled ? tc("account", "disabled") : one.bot ? t("bot") : states.get(one.name) }))), next };
   }
 
-  showPeople() {
-    this.sheet.show(t("Administration"), async () => {
-      const invite = button(t("Invite a person"), () => this.showInvitation(), "primary");
-      // Servers of version 0.3 cannot search.
-      if (!chat.session.hasMembers) {
-        const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
-        return [this.#tabs("people"), ...filtered(t("Find a person"), rows, invite)];
-      }
-      const field = searchField(t("Find a person"));
-      const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
-      return [this.#tabs("people"), element("div", { className: "bar" }, field, invite), ...list];
-    });
+  async peopleView() {
+    const invite = button(t("Invite a person"), () => this.showInvitation(), "primary");
+    // Servers of version 0.3 cannot search.
+    if (!chat.session.hasMembers) {
+      const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
+      return filtered(t("Find a person"), rows, invite);
+    }
+    const field = searchField(t("Find a person"));
+    const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
+    return [element("div", { className: "bar" }, field, invite), ...list];
+  }
+
+  /** @param {Person} person */
+  showPerson(person) {
+    const view = async () => personView(this, { ...person, ...(await this.account(person.name)) });
+    this.sheet.show(person.display_name ?? person.name, view, this.backTo("people"), person.name);
   }
 
   /** @param {string} [realName] @param {import("../model/rooms.js").Room} [room] to which the new person is invited, too */
   showInvitation(realName = "", room = undefined) {
-    this.sheet.show(t("Invite a person"), () => invitationView(this, realName, room), () => this.showPeople());
+    this.sheet.show(t("Invite a person"), () => invitationView(this, realName, room), this.backTo("people"));
   }
 
   showLinkForMany() {
@@ -129,40 +163,16 @@ export class Administration {
     });
   }
 
-  showImport() {
-    this.sheet.show(t("Import history"), importView);
+  /** @param {string} name of one of SECTIONS */
+  showSection(name) {
+    const section = SECTIONS.find((one) => one.name === name);
+    const view = () => section.view(this);
+    return this.sheet instanceof AdminPage ? this.sheet.showSection(section, view) : this.sheet.show(section.title, view);
   }
 
-  showTeam() {
-    this.sheet.show(t("Administration"), async () => [this.#tabs("team"), ...(await teamView(this))]);
-  }
-
-  showGroups() {
-    this.sheet.show(t("Administration"), async () => [this.#tabs("groups"), ...(await groupsView(this))]);
-  }
-
-  showEmoji() {
-    this.sheet.show(t("Administration"), () => home.refresher.load().then(() => [this.#tabs("emoji"), ...emojiView(this)]));
-  }
-
-  showWebhooks() {
-    this.sheet.show(t("Administration"), async () => [this.#tabs("webhooks"), ...(await webhooksView(this))]);
-  }
-
-  showCommands() {
-    this.sheet.show(t("Administration"), async () => [this.#tabs("commands"), ...(await commandsView(this))]);
-  }
-
-  showAudit() {
-    this.sheet.show(t("Administration"), async () => [this.#tabs("audit"), ...(await auditView(this.ask))]);
-  }
-
-  #tabs(current) {
-    const tab = (name, show) => Object.assign(button(TABS[name], show, ""), { name, ariaCurrent: name === current ? "page" : null });
-    const tabs = [tab("people", () => this.showPeople()), tab("webhooks", () => this.showWebhooks())];
-    if (home.isKept) tabs.splice(1, 0, tab("team", () => this.showTeam()), tab("groups", () => this.showGroups()), tab("emoji", () => this.showEmoji()));
-    if (home.isKept) tabs.push(tab("commands", () => this.showCommands()));
-    return element("nav", {}, ...tabs, tab("audit", () => this.showAudit()));
+  /** The way from a view back to its section. A dialog for a single task has none. @param {string} name */
+  backTo(name) {
+    return this.sheet instanceof AdminPage ? () => this.showSection(name) : undefined;
   }
 }
 

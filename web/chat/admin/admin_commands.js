@@ -21,11 +21,11 @@ export async function commandsView(admin) {
     const owner = commands.get(name)?.bot ?? ids[0];
     if (owner !== ids[0] && !(await confirmed(t("Take {{command}} away from {{bot}}?", { command: `/${name}`, bot: `@${owner}` }), t("Take it away")))) return undefined;
     await ask("TEAM", { kind: "command", name, bot: ids[0], hint: about.value });
-    return void admin.showCommands();
+    return void admin.showSection("commands");
   });
   const rows = [...commands].map(([name, given]) => {
     const label = element("p", {}, element("bdi", {}, t("{{command}} of {{bot}}", { command: `/${name}`, bot: `@${given.bot}` })), element("small", {}, given.hint ?? ""));
-    const remove = () => ask("TEAM", { kind: "command", name, bot: "" }).then(() => void admin.showCommands());
+    const remove = () => ask("TEAM", { kind: "command", name, bot: "" }).then(() => void admin.showSection("commands"));
     return element("li", {}, form({ name: "remove", verb: t("Remove") }, [label], remove));
   });
   return [hint(t("People type a command into the message box. Its bot gets the text, and answers in the room or to that person alone.")), add, element("ul", { className: "rows invited" }, ...rows)];

@@ -27,7 +27,7 @@ async function small(file) {
 /** @param {import("./admin.js").Administration} admin */
 export function emojiView(admin) {
   /** @type {(name: string, file: number) => Promise<void>} */
-  const change = (name, file) => ask("TEAM", { kind: "emoji", name, file }).then(() => admin.showEmoji());
+  const change = (name, file) => ask("TEAM", { kind: "emoji", name, file }).then(() => admin.showSection("emoji"));
   const name = element("input", { name: "emoji-name", required: true, autocomplete: "off", autocapitalize: "none", maxLength: 100, placeholder: tc("example of an emoji's name", "our-logo") });
   const picture = element("input", { name: "picture", type: "file", accept: "image/png,image/gif,image/jpeg,image/webp", required: true });
   picture.onchange = () => {

@@ -22,7 +22,7 @@ export async function groupsView(admin) {
     note: t("A group without members is removed."),
     chosen: (groups.get(name) ?? []).filter((one) => !people.accounts.get(one)?.disabled),
     verb: (members) => (members.length > 0 ? t("Save the group") : groups.has(name) ? t("Remove the group") : ""),
-    use: (members) => ask("TEAM", { kind: "group", name, members }).then(() => void admin.showGroups()),
+    use: (members) => ask("TEAM", { kind: "group", name, members }).then(() => void admin.showSection("groups")),
   });
   const field = element("input", { name: "group", autocomplete: "off", autocapitalize: "none", required: true, placeholder: tc("example of a group's name", "support") });
   const add = async () => {

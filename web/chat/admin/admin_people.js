@@ -78,7 +78,7 @@ async function invite(admin, change) {
 function showLink(admin, { name, realName }, link, ...more) {
   const copy = copyForm(t("The link for {{name}}", { name: realName ? isolated(realName) : `@${name}` }), link);
   const about = hint(t("With it, the person chooses a password. It works once, within 7 days, and is shown only now.") + localAdvice());
-  admin.sheet.show(t("Send this link"), () => [copy, about, ...more], () => admin.showPeople());
+  admin.sheet.show(t("Send this link"), () => [copy, about, ...more], admin.backTo("people"));
   invitationPart(admin.ask, name).then((part) => about.after(...part));
 }
 

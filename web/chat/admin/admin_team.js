@@ -1,18 +1,17 @@
-// The view in which an admin names the team and its meeting service, and manages the invitation links for many. Also the steps of an import.
+// The view in which an admin names the team and its meeting service, and manages the invitation links for many.
 
 import { languageOptions } from "../account/language_choice.js";
 import { chatUrl } from "../model/chat_url.js";
-import { button, choice, command, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
+import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
-import { ofAll } from "../model/memory.js";
-import { ask, chat } from "../model/state.js";
+import { ask } from "../model/state.js";
 import { shortTime } from "../text/times.js";
 import { t, tc, tn } from "../text/language.js";
 
 const DAYS = Object.fromEntries([1, 7, 30, 90].map((count) => [count, tn("{{count}} day", "{{count}} days", { count })]));
 
-const isLocal = () => /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(chatUrl()).hostname);
+export const isLocal = () => /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(chatUrl()).hostname);
 
 /** A further sentence below a link, if no other computer can open that link. */
 export const localAdvice = () => (isLocal() ? ` ${t("This chat can be reached only from this computer: open the link in another browser, or in a private window.")}` : "");
@@ -26,7 +25,7 @@ export function linkForm(admin) {
     if (!token) throw new Error(t("Invitations need a page with https."));
     await admin.ask("TEAM", { kind: "invite", id: token.id, lasts_ms: Number(days.value) * 86_400_000, uses: uses.valueAsNumber });
     const copy = copyForm(t("The link for your team"), `${chatUrl()}#invitation=:${token.text}`);
-    admin.sheet.show(t("Send this link"), () => [copy, hint(t("Anybody who has it can become a member. It is shown only now.") + localAdvice())], () => admin.showTeam());
+    admin.sheet.show(t("Send this link"), () => [copy, hint(t("Anybody who has it can become a member. It is shown only now.") + localAdvice())], admin.backTo("team"));
     return undefined;
   });
 }
@@ -54,20 +53,6 @@ function languageForm(tag) {
   return form({ name: "team-language", verb: t("Save") }, [labelled(t("Language of the team, for invitation mails"), select)], save);
 }
 
-export function importView() {
-  const [{ address = location.host } = {}] = ofAll().servers?.filter((/** @type {{id: string}} */ { id }) => id === chat.session?.server) ?? [];
-  return [
-    element("p", {}, t("An import brings your people, rooms, messages and files. Skip this step if your team begins here.")),
-    element("h3", {}, t("1. Get an export")),
-    hint(t("In Slack, an owner opens the workspace’s settings, and chooses “Import/Export Data”. In Mattermost, an admin runs “mmctl export create”.")),
-    element("h3", {}, t("2. Try it in a terminal")),
-    hint(`${t("For Mattermost, write mattermost in place of slack.")} ${isLocal() ? t("After “make chat”, write target/debug/roundtable in place of roundtable.") : t("If the cluster has a key, add --key-file.")}`),
-    command(`roundtable import slack export.zip --connect ${address} --dry-run`),
-    element("h3", {}, t("3. Import it")),
-    hint(t("Read the report, and repeat the command with --invitations links.csv in place of --dry-run. That file then has a link for each person. Add --fetch-files for Slack’s files. If you are anna in the export and admin here, add --same anna=admin, and likewise for others who already have an account.")),
-  ];
-}
-
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
   const { team, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage } = await ask("HOME");
@@ -78,7 +63,7 @@ export async function teamView(admin) {
     const note = by ? t("Until {{time}} · made by {{user}}", { time, user: `@${by}` }) : t("Until {{time}}", { time });
     const about = element("p", {}, t("Used by {{used}} of {{limit}}", { used, limit: uses }), element("small", {}, note));
     return element("li", {}, form({ name: "revoke", verb: t("Revoke") }, [about], async () => {
-      if (await confirmed(t("Revoke this link? Those who have used it keep their accounts."), t("Revoke"))) await ask("TEAM", { kind: "revoke", id }).then(() => admin.showTeam());
+      if (await confirmed(t("Revoke this link? Those who have used it keep their accounts."), t("Revoke"))) await ask("TEAM", { kind: "revoke", id }).then(() => admin.showSection("team"));
       return undefined;
     }));
   });
@@ -87,7 +72,6 @@ export async function teamView(admin) {
     // While an older server is a member, no account has a language, and the team cannot have one.
     ...(ownLanguage === undefined ? [] : [languageForm(teamLanguage)]),
     form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
-    button(t("Import history"), () => admin.showImport(), "quiet"),
     element("h3", {}, t("One invitation link for many")),
     linkForm(admin),
     element("ul", { className: "rows" }, ...rows),

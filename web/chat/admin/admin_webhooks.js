@@ -57,7 +57,7 @@ function addForm(admin, rooms) {
     const address = String(new URL(`hooks/${name}/${made.secret}`, chatUrl()));
     const about = hint(t("Give it to the tool in place of Slack's address. Keep it secret: it is shown only now."));
     const label = t("The address for {{sender}} in {{room}}", { sender: `@${name}`, room: `#${labelOf(room)}` });
-    admin.sheet.show(t("The new webhook"), () => [copyForm(label, address), about, fault && element("p", { className: "error" }, fault)], () => admin.showWebhooks());
+    admin.sheet.show(t("The new webhook"), () => [copyForm(label, address), about, fault && element("p", { className: "error" }, fault)], admin.backTo("webhooks"));
   });
 }
 

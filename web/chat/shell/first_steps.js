@@ -9,7 +9,7 @@ import { t } from "../text/language.js";
 const STEPS = {
   name: { isDone: () => home.team !== "", show: (admin) => admin.showNaming() },
   invite: { isDone: () => home.hasInvited, show: (admin) => admin.showInvitation() },
-  import: { isDone: () => home.hasImported, show: (admin) => admin.showImport() },
+  import: { isDone: () => home.hasImported, show: (admin) => admin.showSection("import") },
 };
 
 for (const [name, { show }] of Object.entries(STEPS)) {

@@ -122,7 +122,7 @@ export function refresh(inboxBadge) {
   markShown(present);
   const { sorted } = roster;
   showRooms(sorted, present);
-  showTitle(mainList()?.title ?? present.title, sorted);
+  showTitle($("admin")?.ariaLabel ?? mainList()?.title ?? present.title, sorted);
   showTalk();
   placeNotice();
   showGreeting();

@@ -87,13 +87,14 @@ const inWords = ({ reason, message }) => asSentence(reason ?? message);
 export class Sheet {
   #title = element("h2", { tabIndex: -1, dir: "auto" });
   #back = element("button", { type: "button", className: "icon", title: t("Back"), aria: { label: t("Back") } }, language.isRightToLeft ? "→" : "←");
-  #body = element("div", { className: "view" });
+  body = element("div", { className: "view" });
   #views = 0;
 
   /** @param {string} label */
   constructor(label) {
     const close = element("button", { type: "button", className: "icon", title: t("Close"), aria: { label: t("Close") } }, "×");
-    this.dialog = openDialog("sheet", label, element("header", {}, this.#back, this.#title, close), this.#body);
+    this.header = element("header", {}, this.#back, this.#title, close);
+    this.dialog = openDialog("sheet", label, this.header, this.body);
     close.onclick = () => dismiss(this.dialog);
   }
 
@@ -103,24 +104,33 @@ export class Sheet {
    * @param {() => void} [back] Shows the view from which the user came.
    */
   async show(title, view, back) {
+    const question = this.mayLeave();
+    if (!question || (await question)) await this.draw(title, view, back);
+  }
+
+  /** Asks before typed text is lost with the present view. @returns {Promise<boolean> | undefined} */
+  mayLeave() {
     // A form that is at work shows its result, which may be a secret that is shown only once.
-    const question = this.#body.querySelector("[aria-disabled]") ? undefined : mayDiscard(this.#body);
-    if (question && !(await question)) return;
+    return this.body.querySelector("[aria-disabled]") ? undefined : mayDiscard(this.body);
+  }
+
+  /** Like `show`, without a question. @param {string} title @param {() => Child[] | Promise<Child[]>} view @param {() => void} [back] */
+  async draw(title, view, back) {
     this.#views += 1;
     const mine = this.#views;
     this.#title.textContent = title;
     Object.assign(this.#back, { hidden: !back, onclick: () => back() });
-    this.#body.replaceChildren(hint(t("Loading…")));
+    this.body.replaceChildren(hint(t("Loading…")));
     this.#title.focus();
     let children;
     try {
       children = await view();
     } catch (error) {
-      children = [element("p", { className: "error", role: "alert" }, inWords(error)), button(t("Try again"), () => this.show(title, view, back))];
+      children = [element("p", { className: "error", role: "alert" }, inWords(error)), button(t("Try again"), () => this.draw(title, view, back))];
     }
     if (mine !== this.#views) return;
-    this.#body.replaceChildren(...children);
-    this.#body.querySelector("[autofocus]")?.focus();
+    this.body.replaceChildren(...children);
+    this.body.querySelector("[autofocus]")?.focus();
   }
 }
 

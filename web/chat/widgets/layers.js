@@ -30,8 +30,8 @@ let isFollowing = false;
 /** What the mouse or a finger has pressed last, until a key moves the focus. @type {Element | null} */
 let pressed = null;
 
-// A dialog reports its closing only in a later task.
-const openLayers = () => stack.filter(({ node }) => !(node instanceof HTMLDialogElement) || node.open);
+// A dialog reports its closing only in a later task. The layers within a dialog end with it.
+const openLayers = () => stack.filter(({ node }) => node.closest("dialog")?.open !== false);
 
 export const hasDialog = () => openLayers().some(({ node }) => node instanceof HTMLDialogElement);
 
@@ -70,6 +70,12 @@ function writeSoon() {
 export function setAddress(hash, isNewPlace = false) {
   address = hash;
   isNewVisit ||= isNewPlace && !isFollowing;
+  writeSoon();
+}
+
+/** Gives the layer of `node` another address, if it is open. @param {HTMLElement} node @param {string} hash */
+export function setLayerAddress(node, hash) {
+  for (const layer of stack) if (layer.node === node) layer.hash = hash;
   writeSoon();
 }
 
