@@ -3,7 +3,7 @@
 # Before that, once, the key by which the servers know each other:
 #   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
-# For a new chat, use team/k8s.yaml. docs/operate/kubernetes.md describes both files.
+# For a new chat, use team/k8s.yaml. docs/reference/operation.md describes this earlier manifest.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1

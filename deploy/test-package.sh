@@ -121,8 +121,10 @@ sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
 echo '# A new line.' >>"$temp/next/etc/roundtable/server.env"
 dpkg-deb -Znone --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
-awk '/^## Without root/ { exit } /^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/operate/install.md |
-    sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' | follow /root
+{
+    awk '/^## Without root/ { exit } /^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/operate/install.md
+    documented upgrade 'Upgrade the package'
+} | sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' | follow /root
 use_port 443
 
 say "a used, an expired and a wrong token are refused"
@@ -162,10 +164,10 @@ END
 
 say "the key changes, and the next backup is restored"
 has_backup() { operate status --format json | grep '"backup":{"last_ms":[0-9]'; }
-documented cluster 'Change the key' | follow /root/roundtable-admin
+documented security 'Change the key' | follow /root/roundtable-admin
 wait_until "a backup has the new key" has_backup
 {
-    documented restore 'Go back to an earlier time' | sed "s/--until '[^']*'/--until $(date --iso-8601=seconds)/"
+    documented recover 'Go back to an earlier time' | sed "s/--until '[^']*'/--until $(date --iso-8601=seconds)/"
     printf 'ssh root@%s roundtable join TOKEN\n' host1 host3
 } | follow /root
 operate backups take-over "$(on laptop grep -m 1 -oP 'take-over \K\w+' /root/init)"
@@ -195,7 +197,7 @@ on host2 journalctl --unit roundtable --priority warning --no-pager | sed 's/^/ 
 say "host4 replaces host3"
 on host3 systemctl stop roundtable
 on laptop sh -c 'scp /tmp/roundtable.deb host4:/tmp/ && ssh host4 apt-get install --yes /tmp/roundtable.deb' >/dev/null
-{ documented cluster 'Replace a dead machine' && documented certificates 'A public name'; } | follow /root
+{ documented servers 'Replace a dead machine' && documented certificates 'A public name'; } | follow /root
 wait_until "all is well" operate explain --check
 
 say "a private network"
@@ -242,12 +244,18 @@ test "$process" = "$(on host1 systemctl show --property MainPID roundtable)"
 
 say "the running chat begins to order its own"
 use_port 443
-documented certificates 'In a chat that runs already' | follow /root
+documented certificates 'Add a domain to a running chat' | follow /root
 on laptop curl --silent --fail --output /dev/null https://chat.test/
 use_port 7001
 
 say "a new cluster, by hand"
 for host in host1 host2 host3; do on $host sh -c 'systemctl stop roundtable && rm -r /var/lib/roundtable'; done
-documented cluster 'Start the servers by hand' 2 | follow /root/roundtable-admin
+documented servers 'Start the servers by hand' 2 | follow /root/roundtable-admin
 wait_until "all is well" operate explain --check
+
+say "uninstalling leaves nothing behind"
+documented install 'Uninstall the package' | follow /root
+for host in host1 host2 host3; do
+    on $host sh -c '! command -v roundtable && ! id roundtable && ! systemctl is-active roundtable && test ! -e /var/lib/roundtable'
+done
 say "passed"

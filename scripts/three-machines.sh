@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows "Start the servers by hand" in docs/operate/cluster.md: one copied file, and one command on each machine. The machines are
+# Follows "Start the servers by hand" in docs/operate/servers.md: one copied file, and one command on each machine. The machines are
 # network namespaces. Two people chat, and nothing that they write may cross the network in plain text.
 # Needs root, ip and tcpdump. PROGRAM is the server to test.
 set -euo pipefail
@@ -40,7 +40,7 @@ on 0 tcpdump -i switch -U -w "$folder/wire" 2>"$folder/tcpdump" &
 until grep -q 'listening on' "$folder/tcpdump"; do sleep 0.1; done
 
 # The command of the guide, for the first machine; the others swap the numbers.
-command=$(grep -m 1 '^roundtable server --id n1 --design raft' docs/operate/cluster.md)
+command=$(grep -m 1 '^roundtable server --id n1 --design raft' docs/operate/servers.md)
 "$program" key create "$folder/host1/cluster.key"
 for machine in 1 2 3; do
     [ "$machine" = 1 ] || cp "$folder/host1/cluster.key" "$folder/host$machine/"

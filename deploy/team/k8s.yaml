@@ -1,6 +1,6 @@
 # A team's chat on three pods, closed to guests. The log of roundtable-0 has the link for the first admin.
 #
-# Change the lines marked CHANGE. docs/operate/kubernetes.md has the steps, and creates the secret with the cluster key.
+# Change the lines marked CHANGE. docs/operate/containers.md has the steps, and creates the secret with the cluster key.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1

@@ -1,4 +1,4 @@
-"""Follows docs/operate/certificates.md and docs/operate/proxy.md with real programs, on loopback: `make https-test`.
+"""Follows docs/operate/certificates.md and docs/operate/proxies.md with real programs, on loopback: `make https-test`.
 
 Needs Debian's certbot, pebble, nginx, caddy, libnss3-tools, openssl and curl.
 """
@@ -28,7 +28,7 @@ def run(*words, check=True):
 
 
 def documented(language):
-    return re.search(f"```{language}\n(.*?)```", (ROOT / "docs/operate/proxy.md").read_text(), re.DOTALL)[1]
+    return re.search(f"```{language}\n(.*?)```", (ROOT / "docs/operate/proxies.md").read_text(), re.DOTALL)[1]
 
 
 class Case(unittest.TestCase):

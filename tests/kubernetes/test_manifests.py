@@ -1,4 +1,4 @@
-"""Follows docs/operate/kubernetes.md in a real Kubernetes, while clients write."""
+"""Follows "Kubernetes" in docs/operate/containers.md in a real Kubernetes, while clients write."""
 
 import collections
 import json
@@ -13,7 +13,7 @@ from tests.kubernetes import node
 from tests.kubernetes.clients import NAME, Bot, Writers
 from tests.kubernetes.node import PATIENCE, attempt, eventually, get, shell
 
-PAGE = (ROOT / "docs/operate/kubernetes.md").read_text()
+PAGE = "".join((ROOT / "docs" / name).read_text() for name in ("operate/containers.md", "reference/operation.md"))
 TEAM, EARLIER = ((ROOT / name).read_text() for name in ("deploy/team/k8s.yaml", "deploy/k8s.yaml"))
 # The node has no Docker, so the program makes the key outside a container.
 KEY_MAKER = str(Path(PROGRAM).resolve())
@@ -59,7 +59,7 @@ class Chat(unittest.TestCase):
         self.addCleanup(self.show_pods_unless_judged)
         self.is_judged = False
         node.write("k8s.yaml", re.sub(r"image: roundtable\b", f"image: {node.FIRST_IMAGE}", manifest))
-        shell(documented("Install").replace("docker run --rm roundtable", KEY_MAKER))
+        shell(documented("Install in Kubernetes").replace("docker run --rm roundtable", KEY_MAKER))
 
     def show_pods_unless_judged(self):
         if not self.is_judged:
@@ -77,7 +77,7 @@ class Chat(unittest.TestCase):
     def upgrade(self):
         before = len(self.writers.acknowledged)
         shell(f"sed --in-place s,{node.FIRST_IMAGE},{node.NEXT_IMAGE}, k8s.yaml")
-        follow("Upgrade")
+        follow("Upgrade the pods")
         self.assertEqual([pod["spec"]["containers"][0]["image"] for pod in get("pods")["items"]], [node.NEXT_IMAGE] * 3)
         self.assertGreater(len(self.writers.acknowledged), before)
 
@@ -133,11 +133,11 @@ class TeamManifest(Chat):
         self.judge()
         shell("kubectl delete pod --all")
         self.judge()
-        self.assertRegex(follow("Backups"), r"messages: [1-9]")
-        follow("Add a server")
+        self.assertRegex(follow("Back up the pods"), r"messages: [1-9]")
+        follow("Add a pod")
         self.judge([*PODS, "roundtable-3"])
         self.assertEqual(self.bot.authority(), self.bot.installed)
-        follow("Remove a server")
+        follow("Remove a pod")
         self.judge()
         self.assertIn("LoadBalancer", follow("Let browsers in"))
 
@@ -195,7 +195,7 @@ class TeamManifest(Chat):
 
     def test_the_loss_of_all_volumes_keeps_what_the_backup_had(self):
         chat, saved = self.chat_id(FIRST), set(self.writers.acknowledged)
-        follow("Backups")
+        follow("Back up the pods")
         # Any volume may become the first pod's.
         shell(f"for volume in volume*; do cp --archive {node.volume_of(FIRST)}/backups $volume/saved; done")
         node.destroy_volumes(*PODS)
