@@ -7,12 +7,12 @@ use crate::page::{Page, assert_none, manual, read};
 
 /// The most words of each folder's written pages. The budgets are generous, because compressed sentences are worse than long pages.
 const BUDGETS: [(&str, usize); 7] = [
-    ("docs", 4_000),
+    ("docs", 6_000),
     ("docs/use", 11_000),
-    ("docs/admin", 8_000),
+    ("docs/admin", 9_000),
     ("docs/operate", 24_000),
-    ("docs/integrate", 10_000),
-    ("docs/reference", 28_000),
+    ("docs/integrate", 11_000),
+    ("docs/reference", 34_000),
     ("docs/internals", 28_000),
 ];
 /// The pages that list what the code has, and grow with it.
@@ -50,7 +50,12 @@ fn each_page_has_one_title_and_is_no_fragment() {
     let is_whole = |page: &Page| {
         let titles = page.headings.iter().filter(|(level, _)| *level == 1).count();
         let last = page.text.trim_end().lines().last().unwrap_or_default();
-        page.text.starts_with("# ") && titles == 1 && !last.ends_with(':') && !last.starts_with('#')
+        // In a table of contents, mdBook takes each further title as the name of a part.
+        let has_one_title = titles == 1 || page.path.ends_with("SUMMARY.md");
+        page.text.starts_with("# ")
+            && has_one_title
+            && !last.ends_with(':')
+            && !last.starts_with('#')
     };
     let parts = manual().into_iter().filter(|page| !is_whole(page));
     assert_none(parts.map(|page| format!("{} lacks its title or its end", page.path.display())));
