@@ -98,7 +98,7 @@ containers-test: build ## follow docs/operate/containers.md on a network without
 	deploy/image.sh "$(PROGRAM)" roundtable-containers-test
 	IMAGE=roundtable-containers-test $(UNITTEST) tests/containers
 
-kubernetes-test: build ## follow docs/operate/containers.md in a real Kubernetes without a way out (root, Docker, and see docs/reference/testing.md)
+kubernetes-test: build ## follow docs/operate/containers.md in a real Kubernetes without a way out (root, Docker, and see docs/internals/develop.md)
 	deploy/image.sh "$(PROGRAM)" roundtable-kubernetes-test
 	IMAGE=roundtable-kubernetes-test unshare --net --mount --uts --pid --kill-child --mount-proc $(UNITTEST) tests/kubernetes
 

@@ -50,7 +50,7 @@ test: ### run the quick tests: units, golden scripts, textbooks, and a failover 
 	@echo 'Passed. `make test-all` adds the slow unit tests, more processes, the laboratory, browsers and the course.'
 
 # A failed stage does not stop the later ones.
-test-all: build-tests ### run every test of CI; docs/reference/testing.md lists the tools for that
+test-all: build-tests ### run every test of CI; docs/internals/develop.md lists the tools for that
 	@printf '%s\n' $(SUITES_ALL) | xargs -P $(STAGES_AT_ONCE) -I % scripts/stage.py % $(SHARED_BUILD)
 
 list-stages:

@@ -122,7 +122,7 @@ class Site:
 
     def summary(self) -> str:
         """The contents of the surrounding book: the other books, and a tree of the files."""
-        lines = ["# Contents\n", "- [Roundtable](index.md)", "- [The manual](docs/index.md)", "- [The course](course/book/index.md)"]
+        lines = ["# Contents\n", "- [Roundtable](index.md)", *(f"- [{title}]({book}/index.md)" for book, title in BOOKS.items())]
         lines += ["- [The playground](playground.md)", "\n# Source files\n"]
         pages = {name: path for path, name in self.titles.items() if name and not book_of(path)}
         parents = {parent.as_posix() for name in pages for parent in Path(name).parents[:-1]}

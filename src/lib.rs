@@ -55,9 +55,9 @@
 //!
 //! | page | topic |
 //! |---|---|
-//! | `docs/learn/README.md` | a course: how a class diagram becomes Rust, with plain OS threads and blocking sockets |
+//! | `course/book/README.md` | a course: how a class diagram becomes Rust, with plain OS threads and blocking sockets |
 //! | `docs/internals/class-diagram.md` | each class, field and method of the diagram, with its place in this crate |
-//! | `docs/reference/protocol.md` | the protocol, for clients in other languages |
+//! | `docs/integrate/protocol.md` | the protocol, for clients in other languages |
 //! | `docs/operate/install.md` | how to run servers for a team |
 //!
 //! # Where to start

@@ -12,43 +12,43 @@ pub mod algorithms {}
 /// See `docs/internals/architecture.md`.
 pub mod nodes {}
 
-/// See `docs/internals/threads.md`.
+/// See `docs/internals/architecture.md`.
 pub mod threads {}
 
 /// See `docs/internals/ring.md`.
 pub mod ring {}
 
-/// See `docs/internals/sequencer.md`.
+/// See `docs/internals/raft.md`.
 pub mod sequencer {}
 
 /// See `docs/internals/raft.md`.
 pub mod raft {}
 
-/// See `docs/internals/elections.md`.
+/// See `docs/internals/ring.md`.
 pub mod elections {}
 
 /// See `docs/reference/performance.md`.
 pub mod growth {}
 
-/// See `docs/internals/failures.md`.
+/// See `course/book/failures.md`.
 pub mod scenarios {}
 
 /// See `docs/internals/traces.md`.
 pub mod trace {}
 
-/// See `docs/internals/exercises.md`.
+/// See `course/book/exercises.md`.
 pub mod exercises {}
 
 /// See `docs/operate/install.md`.
 pub mod three_machines {}
 
-/// See `docs/operate/cluster.md`.
+/// See `docs/operate/servers.md`.
 pub mod operating {}
 
 /// See `docs/operate/backups.md`.
 pub mod keeping_data {}
 
-/// See `docs/use/irc.md`.
+/// See `docs/use/clients.md`.
 pub mod irc {}
 
 /// See `docs/settings.md`.

@@ -31,7 +31,7 @@ pub(crate) mod root {
         pub use crate::domain::visible::{visible, visible_json, visible_lines};
     }
 
-    /// The wire protocol: see `docs/reference/protocol.md` and `docs/reference/messages.md`.
+    /// The wire protocol: see `docs/integrate/protocol.md` and `docs/reference/messages.md`.
     pub mod wire {}
 }
 

@@ -1,4 +1,4 @@
-//! The HTTP API for programs. `docs/reference/http-api.md` and `api/openapi.json` describe it.
+//! The HTTP API for programs. `docs/integrate/http-api.md` and `api/openapi.json` describe it.
 //!
 //! ```text
 //!   POST /api/v1/rooms/ci/messages ──▶ Bot ── CLIENT_JOIN, CHAT ──▶ server     a request becomes the messages that any client sends

@@ -2,7 +2,7 @@
 //!
 //! Must not know: the server, or who may read what. The index only names candidates, and its caller loads each one.
 //!
-//! Reading order: `words`, `query`, `phrase`, `mentioned`, `similar`, `index`. `docs/use/search.md` describes search for users and operators.
+//! Reading order: `words`, `query`, `phrase`, `mentioned`, `similar`, `index`. `docs/use/search.md` describes search for users, and `docs/reference/rules.md` its details.
 
 #[cfg(feature = "search")]
 pub(crate) mod index;

@@ -6,7 +6,7 @@
 //!
 //! # Lock order
 //!
-//! The queues of readers come first, then the node, then the locks of the connections, then leaves. `docs/internals/threads.md` has the whole
+//! The queues of readers come first, then the node, then the locks of the connections, then leaves. `docs/internals/architecture.md` has the whole
 //! order. The node is held for one batch of steps, never across a blocking call, and meanwhile channels are used only with `try_send`.
 
 pub mod step;

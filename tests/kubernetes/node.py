@@ -153,7 +153,7 @@ def start(image):
     """Returns the node's processes."""
     assert os.getpid() == 1 and not shell("ip route"), "this test changes mounts and routes, so run it only with: make kubernetes-test"
     missing = [program for program in PROGRAMS if not shutil.which(program)]
-    assert not missing, f"docs/reference/testing.md says where to get {missing}"
+    assert not missing, f"docs/internals/develop.md says where to get {missing}"
     with tempfile.NamedTemporaryFile() as archive:
         save_images(image, archive.name)
         isolate()

@@ -16,7 +16,7 @@
 //! | `a_repeated_request` | a message is displayed twice | duplicates are recognised |
 //! | `a_restart_forgets_the_term` | a term has two leaders | the term is on disk before it is used |
 //!
-//! `docs/internals/sequencer.md` states its five rules.
+//! `docs/internals/raft.md` states its five rules.
 
 use std::fmt;
 

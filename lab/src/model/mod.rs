@@ -1,4 +1,4 @@
-//! One small model says what the chat must do, and random histories hold the servers to it. `docs/reference/model.md` says how to use it.
+//! One small model says what the chat must do, and random histories hold the servers to it. `docs/internals/develop.md` says how to use it.
 //!
 //! ```text
 //!   seed ──▶ generate ──▶ Story ──▶ play ──┬──▶ Chat, the model ──▶ what each person may get ──┐

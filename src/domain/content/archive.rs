@@ -1,4 +1,4 @@
-//! The lines of the archive that `roundtable export --all` writes. `docs/operate/export.md` describes each field.
+//! The lines of the archive that `roundtable export --all` writes. `docs/reference/archive.md` describes each field.
 //!
 //! Later versions must read it. So a field is only ever added, with a default.
 

@@ -1,4 +1,4 @@
-//! Slack's Web API and Socket Mode, for a team's own Slack bots. `docs/reference/slack-api.md` lists what is supported.
+//! Slack's Web API and Socket Mode, for a team's own Slack bots. `docs/integrate/bots.md` lists what is supported.
 //!
 //! ```text
 //!   POST /api/chat.postMessage           a method; its token is that of an account

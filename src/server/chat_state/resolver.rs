@@ -1,6 +1,6 @@
 //! Which room or account a name means. Every way into the chat asks here.
 //!
-//! A room has an id and is shown by its title, and an account has a user name and is shown by its display name. `docs/use/names.md` has
+//! A room has an id and is shown by its title, and an account has a user name and is shown by its display name. `docs/reference/rules.md` has
 //! the rules. Price: a name of a room is compared with all titles, which `--rooms-max` limits. Display names have an index.
 
 use unicode_normalization::UnicodeNormalization as _;

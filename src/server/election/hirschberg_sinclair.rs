@@ -12,7 +12,7 @@
 //! Price: at most `8n(1 + ceil(log2 n))` messages, and n for the announcement.
 //! Needs: unique ids, links that keep order, and servers that agree on the ring for long enough.
 //!
-//! `docs/internals/elections.md` explains the algorithm, and counts its messages. `cargo run --release -p roundtable-lab --example elections bounds`
+//! `docs/internals/ring.md` explains the algorithm, and counts its messages. `cargo run --release -p roundtable-lab --example elections bounds`
 //! checks the bound with up to 1,024 servers.
 //!
 //! In the paper the ring never changes. For rings that do, we add:
