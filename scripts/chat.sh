@@ -4,6 +4,7 @@
 #   usage: scripts/chat.sh PROGRAM DATA PORT1 PORT2 PORT3 [OPTION...]
 #
 # The options are handed to every server. Server n1 keeps its data in DATA/n1 and its log in DATA/n1.log, and so on.
+# The first admin has the user name $FIRST_ADMIN, by default admin. A user name cannot be changed later.
 # A server that ends is started again after $RESTART_AFTER_S seconds, 10 by default, so that links to its page keep working.
 set -eu
 
@@ -12,6 +13,7 @@ shift 5
 addresses=$address1,$address2,$address3
 other_ports='To use other ports: make chat PORT1=8001 PORT2=8002 PORT3=8003
 A second chat beside the first also needs its own folder: add DATA=data/second'
+admin=${FIRST_ADMIN:-admin}
 restart_after_s=${RESTART_AFTER_S:-10}
 # These would make the operator's commands below speak TLS, or go to another chat.
 unset ROUNDTABLE_KEY ROUNDTABLE_KEY_FILE ROUNDTABLE_TLS ROUNDTABLE_CONNECT ROUNDTABLE_CONFIG
@@ -69,15 +71,15 @@ state_of_chat() {
 # A link for the first admin, until one has been used. Afterwards, the way to log in.
 print_way_in() {
     accounts=$(operate user list)
-    case $(echo "$accounts" | awk '$1 == "admin" { print $3 } NR == 2 { any = 1 } END { if (!any) print "nobody" }') in
-    nobody) invitation=$(operate user add admin --role admin --invite 2>&1) || fail "$invitation" ;;
+    case $(echo "$accounts" | awk -v admin="$admin" '$1 == admin { print $3 } NR == 2 { any = 1 } END { if (!any) print "nobody" }') in
+    nobody) invitation=$(operate user add "$admin" --role admin --invite 2>&1) || fail "$invitation" ;;
     invited)
-        invitation=$(operate user passwd admin --invite 2>&1) || fail "$invitation"
-        echo 'The chat has kept its data, and the account admin has no password yet.'
+        invitation=$(operate user passwd "$admin" --invite 2>&1) || fail "$invitation"
+        echo "The chat has kept its data, and the account $admin has no password yet."
         ;;
     *)
-        printf 'The chat has kept its data. Log in as admin, or with your own account:\n\n  http://%s/\n\n' "$address1"
-        printf 'If you forgot the password: %s user passwd admin --invite --connect %s\n' "$program" "$address1"
+        printf 'The chat has kept its data. Log in as %s, or with your own account:\n\n  http://%s/\n\n' "$admin" "$address1"
+        printf 'If you forgot the password: %s user passwd %s --invite --connect %s\n' "$program" "$admin" "$address1"
         return
         ;;
     esac

@@ -19,11 +19,12 @@ STATES = {
     "actions": [".message:last-child time", ".tools .others"],
     "menu": ["#room-menu"],
     "pins": ["#room-menu", ".menu [name=pins]"],
+    "files": ["#room-menu", ".menu [name=files]"],
     "viewer": [".picture"],
     "emoji": ["#composer [name=react]"],
     **{name: ["#show-rooms", f"#show-{name}"] for name in ("inbox", "later", "people", "admin")},
     **{name: ["#show-rooms", "#show-inbox", f"#side [name={name}]"] for name in ("mentions", "threads")},
-    "reply": ["#show-rooms", "#show-inbox", "#side [name=threads]", "#side [name=reply]"],
+    "reply": ["#show-rooms", "#show-inbox", "#side [name=threads]", "#side .jump"],
     "own": ["#show-rooms", "#me"],
     **{name: ["#show-rooms", "#me", f"#show-{name}"] for name in ("profile", "logins", "mail", "quiet", "help")},
     "search": ["#show-search"],
@@ -123,7 +124,7 @@ class Looks(Case):
                     page.type("#search-field", "the" + ENTER)
                     page.wait_for("#results mark")
                 self.look(page, name)
-                page.press(ESCAPE * 3)
+                page.press(ESCAPE * 4)
             with Client(cluster.servers[0], "carol", PASSWORD, ()) as carol:
                 carol.say(f"\x01TAGS +roundtable/call\x01Join the call: {MEETING}{'0' * 32}", "alice+carol")
             page.wait_for("#ringing .join")

@@ -98,7 +98,7 @@ class Pictures(TeamCase):
         anna.js(MAKE, "image/jpeg", "photo.jpg")
         anna.js(GIVE, "drop")
         anna.type("#field", ENTER)
-        self.assertEqual(shown(anna, "photo.jpg")[:2], [200, 300])
+        self.assertEqual(shown(anna, "photo.jpg")[:2], [160, 240])
         shown(li, "photo.jpg")
         check = "async (bytes) => [new TextDecoder().decode(bytes).includes('GPS 52'), (await createImageBitmap(new Blob([bytes]))).height]"
         self.assertEqual(opened(li, ".message:last-child .picture", check), [False, 1200])

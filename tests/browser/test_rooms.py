@@ -48,7 +48,7 @@ class Rooms(Case):
         self.plans = self.make("Планы")
         use_menu(page, "edit")
         page.screenshot("room-editor")
-        fill(page, "room", heading=TITLE, description="What we build <b>next</b>")
+        fill(page, "room", heading=TITLE, topic="What we build <b>next</b>")
         page.wait_for("#rooms a", TITLE)
         page.say("the plan")
         self.assertEqual(self.make("General"), "general")

@@ -240,6 +240,7 @@ class Tour:
         self.do("#bot-replies .close", ("#field", ""))
         self.stop("attached", *(lambda file=file: self.page.attach(file) for file in (PICTURE, PICTURE, ROOT / "LICENSE")), shows=".uploads li + li + li")
         self.then("files", *self.say(SHORT), shows=".files .download")
+        self.stop("files-of-room", *room_menu("files"), shows=".file-row")
         self.stop("viewer", ".picture", shows=".viewer img[src]")
         self.stop("forward-to-outsiders", *self.actions(), ".menu [name=forward]", ("form[name=forward] select", "orion"), submit("forward"), shows=".offer")
 
@@ -248,6 +249,7 @@ class Tour:
         if self.page.is_phone:
             self.stop("rooms", "#show-rooms", shows="#rooms-panel")
             self.stop("members", "#show-members", shows="#members-panel li")
+            self.stop("actions-in-inbox", "#show-inbox", "#side [name=others]", shows=".menu [name=reply]")
         self.stop("inbox", "#show-inbox", shows=".part-rest")
         self.then("mark-all-read", "#side-action", shows=QUESTION)
         self.then("mentions", ".question .plain", "#side [name=mentions]", shows="#side:has([name=mentions][aria-current]) .entry")

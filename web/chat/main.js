@@ -353,6 +353,7 @@ $("room-menu").onclick = async () => (await import("./shell/room_menu.js")).show
 $("show-inbox").onclick = () => showPlace("unread");
 $("show-later").onclick = () => showPlace("later");
 $("show-pins").onclick = () => showPins(chat.present);
+$("show-files").onclick = async () => (await import("./lists/room_files.js")).showFiles(chat.present);
 $("side-close").onclick = closeList;
 $("send-later").onclick = () => composer.sendLater();
 $("start-call").onclick = () => {

@@ -9,7 +9,7 @@ import { element, icon } from "../widgets/dom.js";
  */
 
 /** @param {Action} action */
-function actionButton([sign, label, use]) {
+export function actionButton([sign, label, use]) {
   const made = element("button", { type: "button", name: sign, title: label, aria: { label } }, icon(sign));
   made.onclick = () => use(made);
   return made;

@@ -9,6 +9,7 @@ import { say } from "../shell/notice.js";
 import { formatNumber, t, tc } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
+import { element } from "../widgets/dom.js";
 import { answerable } from "./answerable.js";
 import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
@@ -41,7 +42,7 @@ const jumpTo = ({ room_id: id, message }) => follow({ id, seq: message?.seq });
 /** @param {Item} item */
 function build(item) {
   const head = { label: sentenceOf(item), badge: !item.is_read && tc("unread", "new") };
-  return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, shortTime(item.ms));
+  return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, element("small", {}, shortTime(item.ms)));
 }
 
 // Changes when the servers may have other items.
@@ -82,7 +83,9 @@ export class Inbox {
     this.unread = unread;
     this.#hasMore = page.hasMore && unread.length === page.found.length;
     version += 1;
-    for (const item of unread) if (item.reason === "invitation") chat.roster?.enter(item.room_id).noteEvent(item.ms);
+    const invitations = unread.filter((item) => item.reason === "invitation");
+    for (const item of invitations) chat.roster?.enter(item.room_id).noteEvent(item.ms);
+    for (const room of chat.rooms.values()) room.invitations = invitations.filter((item) => item.room_id === room.id).length;
     this.#tell(page.found);
     changed();
   }

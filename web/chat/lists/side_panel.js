@@ -1,4 +1,4 @@
-// Shows one list at a time, and keeps it current. The pins stand beside the room, and the other lists take its place.
+// Shows one list at a time, and keeps it current. The pins and the files stand beside the room, and the other lists take its place.
 
 import { Refresher } from "../model/refresher.js";
 import { changed } from "../model/state.js";
@@ -67,7 +67,7 @@ export function showList(list) {
     mine.pages += 1;
     mine.refresher.now();
   };
-  $("side").onkeydown = (event) => void (event.altKey || walk(event, [...$("side-list").querySelectorAll(".jump")]));
+  $("side").onkeydown = (event) => void (event.altKey || walk(event, [...$("side-list").querySelectorAll(".jump, .file-row > :first-child")]));
   ((wasOnFilter && list.filters?.find((filter) => filter.ariaCurrent)) || $("side-title")).focus();
   mine.refresher.now();
 }

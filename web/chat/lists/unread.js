@@ -118,7 +118,11 @@ function messagesOf({ room, listed }) {
   return listed.map((said, at) => {
     const [root, above] = [rootOf(room, said), listed[at - 1]];
     const followsThread = root > 0 && above !== undefined && (rootOf(room, above) || above.seq) === root;
-    const build = () => (root ? answerable(said, { label: t("In a thread") }, root, followsThread) : answerable(said, { label: t("Show") }));
+    const build = () => {
+      const row = answerable(said, { label: root ? t("In a thread") : t("Show") }, root || undefined, followsThread);
+      if (root) row.querySelector(".head")?.setAttribute("data-note", t("In a thread"));
+      return row;
+    };
     return { shows: [said.seq, said.content, followsThread], build };
   });
 }

@@ -33,6 +33,9 @@ export function noteDetails(seq, content = {}) {
   if (details.size > DETAILS_MAX) details.delete([...details.keys()][0]);
 }
 
+/** @param {number} seq of a message in the latest answer @returns {{files?: any[], written_ms?: number}} */
+export const filesOf = (seq) => details.get(seq)?.content ?? {};
+
 /** `text` from shortly before the index `found`. It cuts no link, and a block of code stays one. @param {string} text @param {number} found */
 function nearTo(text, found) {
   if (found < FOUND_LENGTH - BEFORE_FOUND) return text;

@@ -48,6 +48,8 @@ export class Room {
   moreMembers = 0;
   unread = 0;
   mentions = 0;
+  // The unread invitations to this room, which `mentions` includes.
+  invitations = 0;
   // The first unread message. A line is shown above it, which stays there while the user reads on.
   newFrom = null;
   #keepsLine = false;

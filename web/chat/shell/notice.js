@@ -2,6 +2,7 @@
 
 import { knowsServers } from "../model/state.js";
 import { $, element } from "../widgets/dom.js";
+import { withWholeFlags } from "../widgets/dialog.js";
 import { facts } from "../session/served.js";
 import { isCovered } from "../widgets/layers.js";
 import { isAllStored } from "../model/memory.js";
@@ -11,10 +12,12 @@ const NOTICE_MS = 7000;
 
 let timer;
 
+const inProse = (parts) => parts.flatMap((part) => (typeof part === "string" ? withWholeFlags(part) : part));
+
 function show(className, parts, ms) {
   clearTimeout(timer);
   $("notice").className = className;
-  $("notice").replaceChildren(...parts);
+  $("notice").replaceChildren(...inProse(parts));
   timer = ms && setTimeout(clearNotice, ms);
 }
 
@@ -51,7 +54,7 @@ let standing = "";
 
 // Shows `parts` until the user closes them, or until there are others.
 function stand(parts) {
-  const line = element("p", {}, ...parts);
+  const line = element("p", {}, ...inProse(parts));
   if (line.textContent === standing) return;
   standing = line.textContent;
   $("risk").hidden = standing === "";

@@ -46,8 +46,11 @@ export function drawOwnMenu() {
   if (!session) return;
   write("me", nameOf(session.name));
   write("server", session.isOnline ? t("on {{server}}", { server: session.server }) : t("connecting"));
-  $("server").hidden = !knowsServers();
-  write("my-status", knowsServers() ? "" : session.isOnline ? statusOf(session.name) || tc("a person", "Online") : t("Connecting…"));
+  // The server's name matters only to a guest who tries a cluster. An admin finds the servers in the menu.
+  const showsServer = knowsServers() && !session.hasAccount;
+  $("server").hidden = !showsServer;
+  $("show-servers").hidden = !knowsServers() || showsServer;
+  write("my-status", showsServer ? "" : session.isOnline ? statusOf(session.name) || tc("a person", "Online") : t("Connecting…"));
   dress($("my-face"), session.name);
   $("my-face").classList.toggle("online", session.isOnline);
   $("account-items").hidden = !roster?.isKept;

@@ -85,7 +85,7 @@ function showRoom(link, room, isPresent, hasDraft) {
     mentions && tn("{{count}} mention", "{{count}} mentions", { count: mentions }),
     replies && tn("{{count}} new reply", "{{count}} new replies", { count: replies }),
   ].filter(Boolean).join(", ");
-  const state = `${says} ${kindOf(room)} ${isPresent}`;
+  const state = `${says} ${kindOf(room)} ${room.invitations} ${isPresent}`;
   if (link.dataset.state === state) return;
   link.dataset.state = state;
   link.className = kindOf(room);
@@ -100,8 +100,9 @@ function showRoom(link, room, isPresent, hasDraft) {
 }
 
 /** @param {import("../model/rooms.js").Room} room @param {number} unread @param {number} replies */
-function badgeOf({ mentions, isArchived, waitsFor }, unread, replies) {
-  if (mentions > 0) return `@${formatNumber(mentions)}`;
+function badgeOf({ mentions, invitations, isConversation, isArchived, waitsFor }, unread, replies) {
+  if (mentions > invitations && !isConversation) return `@${formatNumber(mentions - invitations)}`;
+  if (mentions > 0) return formatNumber(Math.max(mentions, unread));
   if (isArchived) return tc("room", "archived");
   if (unread > 0) return unread > 99 ? `${formatNumber(99)}+` : formatNumber(unread);
   if (replies > 0) return `↳${formatNumber(replies)}`;

@@ -2,6 +2,7 @@
 
 import { mark } from "../messages/marking.js";
 import { showPins } from "../lists/pins.js";
+import { showFiles } from "../lists/room_files.js";
 import { offerToAll } from "./default_room.js";
 import { home } from "../model/home.js";
 import { Sheet, choice, confirmed, form, hint, labelled, menuButtons, openMenu } from "../widgets/dialog.js";
@@ -53,7 +54,8 @@ function settings(room) {
 /** @param {Room} room */
 function about({ me, topic, listing, isLocked, isArchived }) {
   const facts = [isLocked ? t("Private, but admins can read it") : tc("room", "Public"), listing.default && t("a default room"), isArchived && tc("room", "archived"), listing.writers === "invited" && tc("room", "read-only")];
-  return element("header", {}, element("div", { dir: "auto" }, ...formatted(topic || (listing.description ?? ""), me)), hint(facts.filter(Boolean).join(" · ")));
+  const texts = [...new Set([topic, listing.description])].filter(Boolean).map((text) => element("div", { dir: "auto" }, ...formatted(text, me)));
+  return element("header", {}, ...texts, hint(facts.filter(Boolean).join(" · ")));
 }
 
 /** @param {Room} room */
@@ -68,6 +70,7 @@ export function showRoomMenu(room) {
       ...menuButtons(isLasting && ["members", t("Members ({{number}})", { number: room.listing.members ?? 0 }), showMemberList], mayInvite(room) && ["invite", t("Invite people"), showInvitation]),
       ...menuButtons(
         home.isKept && !room.held && ["pins", t("Pinned messages"), () => showPins(room)],
+        home.isKept && !room.held && ["files", t("Files"), () => showFiles(room)],
         (mayEdit || maySetTopic) && ["edit", mayEdit ? t("Edit title and topic") : t("Set the topic"), () => showEditor(room, mayEdit, maySetTopic)],
         home.isKept && !room.isVisited && ["favourite", room.isFavourite ? t("Remove from favourites") : t("Add to favourites"), () => mark(room.id, "favourite", 0, room.isFavourite)],
       ),
@@ -80,21 +83,26 @@ export function showRoomMenu(room) {
   openMenu(room.title, $("title"), isLasting ? about(room) : "", ...parts);
 }
 
-/** @param {Room} room @param {boolean} mayEdit its title and description @param {boolean} maySetTopic */
+/**
+ * The servers keep a topic for the room's header, and a description for the directory. One field sets both, unless they differ already.
+ * @param {Room} room @param {boolean} mayEdit its title and description @param {boolean} maySetTopic
+ */
 function showEditor(room, mayEdit, maySetTopic) {
   const sheet = new Sheet(t("Edit the room"));
-  const former = { heading: room.label, topic: room.topic, description: room.listing?.description ?? "" };
+  const described = room.listing?.description ?? "";
+  const hasOneText = mayEdit && maySetTopic && (!room.topic || !described || room.topic === described);
+  const former = { heading: room.label, topic: room.topic || (hasOneText ? described : ""), description: described };
   /** @type {(name: keyof former, more: object) => HTMLInputElement} */
   const field = (name, more) => element("input", { name, dir: "auto", autocomplete: "off", value: former[name], ...more });
-  const [title, topic, description] = [field("heading", { required: true, maxLength: 200 }), field("topic", { autofocus: true }), field("description", { maxLength: 1000 })];
+  const [title, topic, description] = [field("heading", { required: true, maxLength: 200 }), field("topic", { autofocus: true, ...(hasOneText && { maxLength: 1000 }) }), field("description", { maxLength: 1000 })];
   const save = async () => {
-    const now = { title: title.value.trim(), description: description.value.trim() };
+    const now = { title: title.value.trim(), description: (hasOneText && topic.value !== former.topic ? topic : description).value.trim() };
     if (now.title !== former.heading || now.description !== former.description) await chat.roster?.edit(room, now);
     if (topic.value !== former.topic) await ask("TOPIC", { text: topic.value.trim() }, room.id);
     sheet.dialog.close();
     return undefined;
   };
-  const fields = [mayEdit && labelled(tc("room", "Title"), title), maySetTopic && labelled(t("Topic"), topic), mayEdit && labelled(t("Description, for the directory"), description)];
+  const fields = [mayEdit && labelled(tc("room", "Title"), title), maySetTopic && labelled(t("Topic"), topic), mayEdit && !hasOneText && labelled(t("Description, for the directory"), description)];
   const address = mayEdit ? hint(t("Links and webhooks keep working under a new title. In IRC the room stays {{room}}.", { room: `#${room.id}` })) : "";
   sheet.show(room.title, () => [form({ name: "room", verb: t("Save"), className: "primary" }, fields.filter((one) => one !== false), save), address]);
 }

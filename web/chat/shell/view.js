@@ -25,7 +25,7 @@ import { whoTypes } from "../messages/typing.js";
 function showStanding({ held, isVisited, isConversation, isNotes, whyNoWriting, outsiders }) {
   const isAsked = isVisited && held !== undefined;
   $("gate").hidden = !isAsked;
-  $("show-pins").hidden = isAsked || !home.isKept;
+  $("show-pins").hidden = $("show-files").hidden = isAsked || !home.isKept;
   $("composer").hidden = $("thread-composer").hidden = whyNoWriting !== undefined;
   $("composer").inert = $("thread-composer").inert = isAsked;
   $("start-call").hidden = !home.meeting || isAsked || isNotes || whyNoWriting !== undefined;

@@ -33,7 +33,7 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     if (tag === "table") return element("div", { className: "table", tabIndex: 0 }, holding(tag, {}, made(children)));
     if (children) return holding(tag, { ...(number && { value: number }), ...(className && { className }) }, made(children));
     const typed = text.slice(inner.from, inner.to);
-    if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, [typed]);
+    if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, shortened(typed));
     if (tag === "name" && !name) return typed;
     if (tag === "name") return withData(element("span", { className: means(name, me) ? "at me" : "at", dir: "auto" }, typed), "name", name);
     if (tag === "room") return element("a", { className: "room-link", href: `#${roomOf(typed.toLowerCase())}` }, `#${typed}`);
@@ -97,6 +97,15 @@ function joined(nodes) {
 const holding = (tag, properties, nodes) => element(tag, properties, ...joined(nodes));
 /** @param {URL} url @param {object} properties @param {Child[]} nodes */
 const link = (url, properties, nodes) => holding("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", ...properties }, nodes);
+
+// An address is shortened if it has more characters than this after its host.
+const PATH_MAX = 32;
+
+/** The style sheet cuts off a long path. The host stays whole, and a copy of the text has the whole address. @param {string} address @returns {Child[]} */
+function shortened(address) {
+  const [, start, path = ""] = /^((?:https?:[/\\]*|(?=www\.))[^/\\?#]+)(.*)/i.exec(address) ?? [];
+  return path.length > PATH_MAX ? [start, element("span", { className: "path", title: address }, path)] : [address];
+}
 
 /** A label that looks like another address gets the real host beside it, because few people read a title. @param {URL} url @param {Child[]} label */
 export function labelledLink(url, label) {

@@ -126,7 +126,7 @@ export class Sheet {
     try {
       children = await view();
     } catch (error) {
-      children = [element("p", { className: "error", role: "alert" }, inWords(error)), button(t("Try again"), () => this.draw(title, view, back))];
+      children = [element("p", { className: "error", role: "alert" }, ...withWholeFlags(inWords(error))), button(t("Try again"), () => this.draw(title, view, back))];
     }
     if (mine !== this.#views) return;
     this.body.replaceChildren(...children);
@@ -135,7 +135,7 @@ export class Sheet {
 }
 
 /** @type {(text: string) => Child[]} A browser would break a line after the hyphens of a flag such as --connect. */
-const withWholeFlags = (text) => text.split(/((?<= )--[a-z-]+)/).map((part, at) => (at % 2 ? element("span", { className: "flag", dir: "ltr" }, part) : part)).filter(Boolean);
+export const withWholeFlags = (text) => text.split(/((?<![\w/-])--[a-z][a-z-]*)/).map((part, at) => (at % 2 ? element("span", { className: "flag", dir: "ltr" }, part) : part)).filter(Boolean);
 
 /** @type {(text: string) => HTMLElement} */
 export const hint = (text) => element("p", { className: "hint" }, ...withWholeFlags(text));
@@ -171,7 +171,7 @@ export function form({ name, verb, className = "plain" }, children, work) {
       outcome.classList.remove("error");
       for (const field of made.elements) unsaved.delete(field);
     } catch (error) {
-      outcome.textContent = inWords(error);
+      outcome.replaceChildren(...withWholeFlags(inWords(error)));
       outcome.classList.add("error");
     }
     submit.ariaDisabled = null;
@@ -218,7 +218,7 @@ export function placeMenu(dialog, { left, right, top, bottom }) {
   dialog.classList.toggle("above", !isBelow);
   dialog.style.setProperty("--offset", `${isBelow ? bottom + 4 : Math.min(innerHeight - top + 4, innerHeight - height - 8)}px`);
   dialog.onkeydown = (event) => {
-    if (!event.target.matches("select")) walk(event, [...dialog.querySelectorAll("button:not([hidden])")]);
+    if (!event.target.matches("select")) walk(event, [...dialog.querySelectorAll(":is(button, a):not([hidden])")]);
   };
   return dialog;
 }
