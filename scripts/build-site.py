@@ -64,7 +64,7 @@ class Site:
             name = posixpath.dirname(name)
         if name in self.folders:
             name = posixpath.join(name, "index.md")
-        elif not name.endswith((".md", *PICTURES)):
+        elif not name.endswith(".md") and not is_copied(name):
             name += ".md"
         # GitHub Pages leaves out hidden files.
         return re.sub(r"(^|/)\.", r"\1dot-", name)
@@ -75,7 +75,7 @@ class Site:
         path = self.path_of(name)
         if path in self.contents:
             return
-        if name.endswith(PICTURES):
+        if is_copied(name):
             self.contents[path] = (ROOT / name).read_bytes()
             return
         if name in self.folders:
@@ -134,6 +134,12 @@ class Site:
 def book_of(path: str) -> str:
     """The folder of the manual or the course if `path` is in it, and otherwise the empty text."""
     return next((book for book in BOOKS if path.startswith(book + "/")), "")
+
+
+def is_copied(name: str) -> bool:
+    """Whether the site has the file as it is: a picture, or a book's attachment. Other files are shown as pages."""
+    is_attachment = bool(book_of(name)) and not name.endswith(".md") and (ROOT / name).is_file()
+    return is_attachment or name.endswith(PICTURES)
 
 
 def source_page(name: str) -> str:
