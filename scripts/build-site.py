@@ -25,6 +25,8 @@ LINK = re.compile(r"^ *(`{3,}).*?^ *\1$|(`+)[^\n]*?\2|(?<=\]\()(?P<target>[^\s()
 STORY = re.compile(r"course/playground/(stories|challenges)/([\w-]+)\.txt")
 # `make site` replaces this page with the playground.
 PLAYGROUND = "# The playground\n\nThis copy of the site was built without the playground. `make site` includes it.\n"
+# Lines of code are longer than lines of prose.
+WIDE = "<style>:root { --content-max-width: 1300px }</style>"
 # The file by which this script recognises a folder that it may replace.
 MARK = ".roundtable-site"
 SETTINGS = """
@@ -148,7 +150,7 @@ def source_page(name: str) -> str:
     except UnicodeDecodeError:
         return f"# `{name}`\n\nThis file is no text. The repository has it.\n"
     fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", code))])
-    return f"# `{name}`\n\n{fence}{LANGUAGES.get(Path(name).suffix, 'text')}\n{code.rstrip()}\n{fence}\n"
+    return f"# `{name}`\n\n{fence}{LANGUAGES.get(Path(name).suffix, 'text')}\n{code.rstrip()}\n{fence}\n\n{WIDE}\n"
 
 
 def build(title: str, contents: dict[str, bytes], folder: Path, *, has_search: bool) -> None:
