@@ -1,0 +1,111 @@
+"""Pictures, files, addresses and lists take no more space than they need."""
+
+from tests.browser.test_catching_up import post
+from tests.browser.test_parts import fill, use_menu
+from tests.browser.test_reading import HOLD, TwoRooms
+from tests.harness.browser import DIRECT, ENTER
+from tests.harness.servers import ROOT, until
+
+PICTURE = ROOT / "docs/use/chat.png"
+BOXES = "return [...document.querySelectorAll(arguments[0])].map((one) => one.getBoundingClientRect().toJSON())"
+ARE_LOADED = "return [...document.querySelectorAll('#messages .picture img')].every((one) => one.naturalWidth > 0)"
+HOST = "https://accounts.example.org.a-host-whose-end-must-be-seen.example.test"
+ADDRESS = f"{HOST}/culture/2027/01/a-small-publisher-with-big-plans?utm_source=newsletter"
+
+
+class Layout(TwoRooms):
+    def share(self, text, *files):
+        for file in files:
+            self.page.attach(file)
+        self.page.until("all are attached", lambda: len(self.page.texts("#composer .uploads li")) == len(files))
+        self.page.say(text)
+
+    def pdf(self):
+        file = self.folder() / "terms.pdf"
+        file.write_bytes(b"%PDF-1.4\n%%EOF\n")
+        return file
+
+    def disposition(self, selector):
+        """How the server tells the browser to treat the file that a click opens."""
+        self.page.js("window.link = null; HTMLAnchorElement.prototype.click = function () { window.link = this.href }")
+        self.page.click(selector)
+        with DIRECT.open(self.page.until("the file opens", lambda: self.page.js("return window.link"))) as answer:
+            return answer.headers.get_content_disposition()
+
+    def test_pictures_form_a_grid_that_does_not_move_while_they_load(self):
+        page = self.log_in()
+        page.js(HOLD, "DOWNLOAD")
+        self.share("three", PICTURE, ROOT / "web/chat/icon.png", PICTURE)
+        self.share("one", PICTURE)
+        page.until("all have their places", lambda: len(page.texts("#messages .picture")) == 4)
+        *tiles, single = before = page.js(BOXES, "#messages .picture")
+        self.assertEqual(len({(tile["top"], round(tile["height"])) for tile in tiles}), 1)
+        self.assertLess(tiles[0]["height"] + single["height"], 400)
+        page.js("release()")
+        page.until("they are loaded", lambda: page.js(ARE_LOADED))
+        self.assertEqual(page.js(BOXES, "#messages .picture"), before)
+
+    def test_a_room_lists_its_files_and_a_pdf_opens_or_is_downloaded(self):
+        page = self.log_in()
+        page.click("#show-files")
+        page.wait_for("#side-state", "appear in this list")
+        self.share("the terms", self.pdf())
+        self.share("the picture", PICTURE)
+        page.until("the newest is first", lambda: page.texts(".file-row bdi") == [PICTURE.name, "terms.pdf"])
+        for part in ("#messages", "#side"):
+            self.assertEqual([self.disposition(f"{part} {button}") for button in (".download", "[name=download]")], ["inline", "attachment"])
+        page.click(".file-row .picture")
+        page.click(".viewer [title=Close]")
+        page.click(".file-row:last-child [name=bubble]")
+        page.wait_for(".message.target", "the terms")
+
+        terms = next(one for one in self.ann.ask("HISTORY", room_id="lobby", content={"last": 5})["content"]["messages"] if "the terms" in one["content"])
+        self.ann.ask("DELETE", room_id="lobby", content={"target": terms["message_id"]})
+        page.until("the deleted file is gone", lambda: page.texts(".file-row bdi") == [PICTURE.name])
+        page.type("#field", "/msg bob hello" + ENTER)
+        page.wait_for("#title.private")
+        self.share("for you", self.pdf())
+        use_menu(page, "files")
+        page.until("a conversation has its own", lambda: page.texts(".file-row bdi") == ["terms.pdf"])
+
+    def test_on_a_phone_the_inbox_has_the_full_width_and_a_long_address_keeps_its_host(self):
+        post(self.bob, "plans", f"Read {ADDRESS} today")
+        page = self.log_in(is_phone=True)
+        page.click("#show-rooms")
+        page.click("#show-inbox")
+        page.wait_for("#side .body a", ADDRESS)
+        self.assertEqual(page.js("return document.querySelector('#side .body a').firstChild.data"), HOST)
+        self.assertLess(page.js(BOXES, "#side .path")[0]["width"], 100)
+        self.assertEqual(page.js("getSelection().selectAllChildren(document.querySelector('#side .body')); return String(getSelection())"), f"Read {ADDRESS} today")
+        self.assertGreater(page.js(BOXES, "#side .message")[0]["width"], 340)
+        self.assertFalse(page.shows("#side [name=reply]"))
+        page.click("#side [name=others]")
+        page.click(".menu [name=reply]")
+        page.wait_for("#thread .body", "Read")
+
+    def test_only_mentions_have_an_at_sign(self):
+        self.bob.ask("CREATE", room_id="board", content={"members": ["ann"]})
+        post(self.bob, "plans", "@ann look")
+        post(self.bob, "ann+bob", "hello")
+        page = self.log_in()
+        counts = [f"#rooms a[href='#{room}'].mentioned .count" for room in ("board", "plans", "ann+bob")]
+        page.until("each has its count", lambda: [page.texts(count) for count in counts] == [["1"], ["@1"], ["1"]])
+
+    def test_one_field_sets_topic_and_description_unless_they_differ(self):
+        def stored():
+            return next(room for room in self.ann.ask("ROOMS")["content"]["rooms"] if room["room_id"] == "sales").get("description")
+
+        self.ann.ask("ROOM", content={"title": "Sales", "description": "What we sell"})
+        page = self.log_in()
+        page.click("#rooms a[href='#sales']")
+        use_menu(page, "edit")
+        page.wait_for("[name=topic]")
+        self.assertEqual([self.draft("[name=topic]"), page.shows(".sheet [name=description]")], ["What we sell", False])
+        fill(page, "room", topic="Orders")
+        until("the directory has it", lambda: stored() == "Orders")
+        page.until("the dialog is closed", lambda: not page.shows(".sheet"))
+        page.type("#field", "/topic The fair" + ENTER)
+        page.wait_for("#topic", "The fair")
+        use_menu(page, "edit")
+        page.wait_for(".sheet [name=description]")
+        self.assertEqual([self.draft("[name=topic]"), self.draft(".sheet [name=description]")], ["The fair", "Orders"])
