@@ -9,6 +9,11 @@ from tests.harness.servers import ROOT, until
 PICTURE = ROOT / "docs/use/chat.png"
 BOXES = "return [...document.querySelectorAll(arguments[0])].map((one) => one.getBoundingClientRect().toJSON())"
 ARE_LOADED = "return [...document.querySelectorAll('#messages .picture img')].every((one) => one.naturalWidth > 0)"
+SWIPE = """const target = document.querySelector('.stage');
+    for (const [type, clientX] of [['touchstart', 300], ['touchend', 100]]) {
+        const touches = [new Touch({ identifier: 1, target, clientX })];
+        target.dispatchEvent(new TouchEvent(type, { touches, changedTouches: touches }));
+    }"""
 HOST = "https://accounts.example.org.a-host-whose-end-must-be-seen.example.test"
 ADDRESS = f"{HOST}/culture/2027/01/a-small-publisher-with-big-plans?utm_source=newsletter"
 
@@ -44,6 +49,11 @@ class Layout(TwoRooms):
         page.js("release()")
         page.until("they are loaded", lambda: page.js(ARE_LOADED))
         self.assertEqual(page.js(BOXES, "#messages .picture"), before)
+
+        page.click("#messages .picture")
+        page.wait_for(".viewer p", "1 of 4")
+        page.js(SWIPE)
+        page.wait_for(".viewer p", "2 of 4")
 
     def test_a_room_lists_its_files_and_a_pdf_opens_or_is_downloaded(self):
         page = self.log_in()
