@@ -1,6 +1,7 @@
 """The page keeps what was written, or asks first."""
 
 from tests.browser.test_catching_up import post
+from tests.browser.test_chosen_names import visible
 from tests.browser.test_links import use
 from tests.browser.test_parts import agree, fill, outcome
 from tests.browser.test_pending_files import KEPT
@@ -65,7 +66,7 @@ class Drafts(TwoRooms):
         page.click("#send-later")
         page.switch(first)
         page.wait_for("#composer .linked", "a question")
-        self.assertEqual(self.draft(), "@bob\u2005an answer")
+        self.assertEqual(visible(self.draft()), "@bob an answer")
         self.attach("offer.txt")
 
         page.new_tab(self.servers.url() + "#lobby")

@@ -28,7 +28,18 @@ class Team(Case):
 
     def warns(self, text, warning):
         self.page.type("#field", text + ENTER)
+        self.is_warned(warning)
+
+    def is_warned(self, warning):
         self.page.until(warning, lambda: warning in self.page.texts("#notice")[0].replace("\u2068", "").replace("\u2069", ""))
+
+    def asks(self, text, users):
+        """The writer chooses nobody, and discards the text."""
+        self.page.type("#field", text + ENTER)
+        self.page.wait_for(".who li")
+        self.assertEqual(self.page.js("return [...document.querySelectorAll('.who li button')].map(({value}) => value)"), users)
+        self.page.click(".who header .icon:last-child")
+        self.assertEqual(self.page.js("const field = document.querySelector('#field'), {value} = field; field.value = ''; return value"), text)
 
     def test_what_is_shown_can_be_typed(self):
         page = self.page
@@ -36,7 +47,9 @@ class Team(Case):
         page.until("the names are resolved", lambda: page.texts(".body .at") == ["@Anna Berg", "@李雷", "@Anna Kowalski", "@mika"])
         page.type("#field", "@Kim L")
         page.wait_for("#suggestions", "Kim Lee @kim-aKim Lee @kim-b")
-        self.warns("ee look", "@Kim Lee notifies nobody: choose @kim-a or @kim-b")
+        page.type("#field", "ee look" + ENTER)
+        page.click(".who .plain")
+        self.is_warned("@Kim Lee notifies nobody: choose @kim-a or @kim-b")
         self.warns("@everyone look", "@channel notifies all members")
         page.screenshot("mentions")
 
@@ -51,8 +64,7 @@ class Team(Case):
         page.until("both are links", lambda: page.js("return [...document.querySelectorAll('.room-link')].map((one) => one.hash)") == ["#sales-2", "#sales"])
 
         self.warns("/invite Anna Berg ", "You invited Anna Berg")
-        self.warns("/msg Anna Berg hello", "That can mean @anna or @berg")
-        page.js("document.querySelector('#field').value = ''")
+        self.asks("/msg Anna Berg hello", ["anna", "berg"])
         page.type("#field", "/msg Hugo Roth hello" + ENTER)
         page.wait_for("#title", "Hugo Roth")
         self.warns("ask @Anna Berg first", "Anna Berg is not in this conversation")
@@ -76,8 +88,7 @@ class Team(Case):
         self.post("anna", "plans", "last words")
         page.until("it is read out", lambda: "last words" in page.js("return document.querySelector('#read-out').textContent"))
         for slip in ["/kick anna brg", "/msg Anna Brg hello", "/op Anna Brg", "/invite Anna Brg"]:
-            self.warns(slip, "That can mean @anna or @berg")
-            page.js("document.querySelector('#field').value = document.querySelector('#notice').textContent = ''")
+            self.asks(slip, ["anna", "berg"])
         page.wait_for("#topic", "Takeover")
         for button, dialog in [("#find", "#finder"), ("#invite", "#chooser")]:
             page.click(button)

@@ -1,5 +1,6 @@
 """Quote and Forward post a reference to a message. It is a part of the draft, and tells a reader without access nothing."""
 
+from tests.browser.test_chosen_names import visible
 from tests.browser.test_links import LinksCase, post, use
 from tests.browser.test_parts import agree, fill, outcome
 from tests.browser.test_pictures import opened
@@ -25,7 +26,7 @@ class Quotations(LinksCase):
         self.page.wait_for("#title", room)
 
     def typed(self):
-        return self.page.js("return document.querySelector('#field').value")
+        return visible(self.page.js("return document.querySelector('#field').value"))
 
     def arrives(self, room, content):
         def stored():
@@ -36,7 +37,7 @@ class Quotations(LinksCase):
     def choose(self, query, room):
         use(self.page, LAST, "forward")
         self.page.type(".sheet [name=query]", query)
-        self.page.click(f".sheet option[value='{room}']")
+        self.page.click(f".recipients [value='{room}']")
 
     def quote_as_bob(self, said, text):
         reference = self.bob.ask("QUOTATION", room_id=said["room_id"], content={"message": said["seq"]})["content"]["reference"]
@@ -55,7 +56,7 @@ class Quotations(LinksCase):
         use(page, LAST, "quote")
         page.wait_for("#composer .linked", "lunch")
         page.screenshot("quoting")
-        for keys, kept in (("", "@bob\u2005/msg root psst"), (ALL, "/msg root psst")):
+        for keys, kept in (("", "@bob /msg root psst"), (ALL, "/msg root psst")):
             page.type("#field", keys + "/msg root psst" + ENTER)
             page.wait_for("#notice", "cannot be sent with a quotation")
             self.assertEqual(self.typed(), kept)
@@ -116,7 +117,7 @@ class Quotations(LinksCase):
         page.type("#field", "@root")
         page.wait_for("#suggestions", "Root Beer")
         page.type("#field", ENTER + ", hi")
-        self.assertEqual(self.typed(), "@root\u200a, hi")
+        self.assertEqual(self.typed(), "@root, hi")
         page.js(OLDER)
         use(page, LAST, "forward")
         page.type(".sheet [name=query]", "lobby")

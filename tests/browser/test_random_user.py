@@ -205,7 +205,7 @@ class User:
         self.send_burst(target, count=0)
         page.wait_for(".sheet [name=query]")
         page.type(".sheet [name=query]", query)
-        page.click(f".sheet option[value='{target}']")
+        page.click(f".recipients [value='{target}']")
         if self.random.random() < 0.5:
             page.js("document.querySelector('.sheet [name=copy]').checked = true")
         page.click(".sheet [name=forward] .primary")

@@ -14,7 +14,7 @@ from tests.harness.providers import Mock
 from tests.harness.servers import ROOT, Client, free_port
 
 # What people have written is Latin, so that it cannot be taken for a text of the page.
-PEOPLE = {"anna": "Anna Livia", "bruno": "Bruno Felix", "clara": "Clara Nova", "dario": "Dario Rufus", "elena": "Elena Vera"}
+PEOPLE = {"anna": "Anna Livia", "bruno": "Bruno Felix", "clara": "Clara Nova", "dario": "Dario Felix", "elena": "Elena Vera"}
 TEAM, SHORT, LONG = "Officina", "Lorem ipsum", "Dolor sit amet, consectetur adipiscing elit."
 OTHER_NAMES = "orion vega lyra draco lobby servus nuntius socii signum fabia elena-vera hospes icon png license"
 USERS_WORDS = re.findall(r"[\w-]+", " ".join([*PEOPLE.values(), TEAM, SHORT, LONG, OTHER_NAMES]).lower())
@@ -211,8 +211,8 @@ class Tour:
         self.stop("card", "#messages [data-person=bruno]", shows=".card")
         self.stop("actions", *self.say(SHORT), lambda: self.page.wait_for("#messages [data-state=safe] > .body", SHORT), *self.actions(), shows=".message-actions")
         self.then("delete-message", ".menu [name=delete]", shows=QUESTION)
-        self.stop("forward", *self.actions(), ".menu [name=forward]", shows="form[name=forward] option")
-        self.then("forwarded", ("form[name=forward] select", "orion"), submit("forward"), shows=f"#chat:has(.forwarded) {NOTICE}")
+        self.stop("forward", *self.actions(), ".menu [name=forward]", shows=".recipients .face")
+        self.then("forwarded", ".recipients [value=orion]", submit("forward"), shows=f"#chat:has(.forwarded) {NOTICE}")
         self.stop("remind-of-message", *self.say(LONG), lambda: self.page.wait_for("[data-state=safe] > .body", LONG), *self.actions(), ".menu [name=later]", shows="[name=timer]")
         self.then("reminder-set", submit("timer"), shows=NOTICE)
         self.stop("editing", *self.actions(), ".menu [name=edit]", shows="#composer .editing")
@@ -234,6 +234,7 @@ class Tour:
         self.then("discard-text", ("[name=add-link] [name=label]", SHORT), ".sheet header .icon:last-child", shows=QUESTION)
         self.stop("suggested-people", lambda: self.page.type("#field", "@"), shows="#suggestions")
         self.stop("suggested-commands", ("#field", ""), lambda: self.page.type("#field", "/"), shows="#suggestions")
+        self.stop("who-is-meant", ("#field", f"@Felix {SHORT}"), "#composer > button:last-child", shows=".who li")
         self.stop("send-later", ("#field", SHORT), "#send-later", shows="[name=timer]")
         self.stop("not-notified", *self.say(f"@bruno {SHORT}"), shows=f"{NOTICE} button")
         self.stop("command-without-bot", *self.say("/signum"), shows="#bot-replies .failed")
@@ -242,7 +243,7 @@ class Tour:
         self.then("files", *self.say(SHORT), shows=".files .download")
         self.stop("files-of-room", *room_menu("files"), shows=".file-row")
         self.stop("viewer", ".picture", shows=".viewer img[src]")
-        self.stop("forward-to-outsiders", *self.actions(), ".menu [name=forward]", ("form[name=forward] select", "orion"), submit("forward"), shows=".offer")
+        self.stop("forward-to-outsiders", *self.actions(), ".menu [name=forward]", ".recipients [value=orion]", submit("forward"), shows=".offer")
 
     def lists(self):
         self.enter("orion")

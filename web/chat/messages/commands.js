@@ -58,6 +58,8 @@ export function actionOf(text) {
 function addressed(words) {
   const [, first = "", more = ""] = /^(\S*)\s*([^]*)$/.exec(words);
   const user = first.toLowerCase();
+  // A chosen name is exact.
+  if (/^\S+[\u2005\u200a]/.test(words)) return { user, more, rivals: [] };
   const { names, rest } = people.leading(words);
   if (names.length === 0 || (isName(user) && rest === more)) return { user, more };
   const fitting = [...new Set(rest && people.accounts.has(user) ? [user, ...names] : names)];
@@ -87,8 +89,8 @@ export function split(line) {
   return { text: slashes ? blanks + line.slice(blanks.length + 1) : line };
 }
 
-// The mention that Quote puts into an empty field.
-export const AUTHOR = /^@[\w-]+\u2005/;
+// The mention that Quote puts into an empty field: as it is sent, or as text/chosen.js shows it.
+export const AUTHOR = /^(?:@[\w-]+\u2005|\u2068@[^\u2069]+\u2069 )/;
 
 /** Whether `line` is a command, or would be one without that mention. @param {string} line */
 export const isCommand = (line) => split(line.replace(AUTHOR, "")).text === undefined;
@@ -107,7 +109,7 @@ export function textOnly(line, refusal) {
 }
 
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
-// {wish, user, words} for something that the page does, {ofBot, words} for the command of a bot, or {wrong} with a hint.
+// {wish, user, words} for something that the page does, {ofBot, words} for the command of a bot, or {wrong} with a hint, and the `rivals` if a name fits several users.
 export function parse(line, hasFiles = false) {
   const { word, rest, text } = split(line);
   if (text !== undefined) return { text };
@@ -119,10 +121,10 @@ export function parse(line, hasFiles = false) {
 function builtIn(word, rest) {
   const found = addressed(rest.replace(/^@/, ""));
   const { user, more, rivals = doubted(rest, found, word !== "msg") } = found;
-  const wrong = rivals
+  const wrong = rivals?.length
     ? t("That can mean {{names}}. Give one of these, with its @.", { names: formatList(rivals.map((name) => `@${name}`), "disjunction") })
     : t("{{command}} needs the name of a user.", { command: `/${word}` });
-  const ofUser = (made) => (isName(user) && !rivals && (!more || ["msg", "kick"].includes(word)) ? made : { wrong });
+  const ofUser = (made) => (isName(user) && !rivals?.length && (!more || ["msg", "kick"].includes(word)) ? made : { wrong, rivals });
   switch (word) {
     case "me":
       return rest ? { text: action(rest) } : { wrong: t("{{command}} needs a text.", { command: "/me" }) };

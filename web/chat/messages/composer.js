@@ -3,13 +3,14 @@
 
 import { commandNames, roomTitles } from "./completions.js";
 import { editTimer } from "./timers.js";
-import { home } from "../model/home.js";
+import { MentionField, editable, mentionOf, withNames } from "./mention_field.js";
+import { settleNames, userNames } from "./naming.js";
 import { clearWarning, warn } from "../shell/notice.js";
 import { Formatting, tool } from "./formatting.js";
 import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
 import { subjectOf, withCopy } from "./quoting.js";
-import { t, tn } from "../text/language.js";
+import { t } from "../text/language.js";
 import { confirmed } from "../widgets/dialog.js";
 import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
 import { element, isComposing } from "../widgets/dom.js";
@@ -19,51 +20,15 @@ import { draftOf, keepDraft, onOtherTab } from "../model/drafts.js";
 import { people } from "../model/people.js";
 import { changed, chat } from "../model/state.js";
 import { suggest } from "../widgets/suggestions.js";
-import { hasPart } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
 
-const SUGGESTED_MAX = 8;
-const EVERYBODY = { here: t("everybody who is here now"), channel: t("everybody who has this room") };
-
-// A mention, or the user of a command: up to four words.
-const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/iu;
-
-// This narrow space ends a chosen name, so that no display name can take the mention away: src/domain/mentions/exact.rs.
-const exact = (name) => `@${name}${people.isTeam ? "\u2005" : " "}`;
-
-// The last search for the first word of a name.
-let searched = {};
-
-// The users whom the text before the cursor begins to name. Those in the room come first.
-export async function userNames(before) {
-  const [whole, words] = NAMING.exec(before) ?? [];
-  if (whole === undefined) return undefined;
-  const typed = words.toLowerCase();
-  const { me, isConversation } = chat.present;
-  const members = new Set([...chat.present.members, ...chat.members.of(chat.present)]);
-  // After the first word, most texts go on with something else than a name. Then the servers are not asked at each key.
-  const [first] = typed.split(" ");
-  if (first === typed || searched.first !== first) searched = { first, hasMore: people.search(first) };
-  if ((await searched.hasMore) && first !== typed) await people.search(typed);
-  const found = people.find(typed).filter((one) => !typed.includes(" ") || hasPart(one.display_name ?? "", typed));
-  const groups = [...[...home.groups].map(([name, users]) => [name, tn("{{count}} member", "{{count}} members", { count: users.length })]), ...(isConversation ? [] : Object.entries(EVERYBODY))];
-  const all = whole === words ? [] : groups.filter(([name]) => name.startsWith(typed)).map(([name, note]) => ({ text: exact(name), label: `@${name}`, note }));
-  // After a whole name, Enter sends, unless it is also the beginning of another one.
-  const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
-  const isGroup = all.some(({ label }) => label === `@${typed}`);
-  if ((isGroup || begun.join() === `@${typed}`) && people.beginningWith(typed).every((name) => name === typed)) return undefined;
-  const others = found.filter(({ name }) => name !== me || name === typed).sort((a, b) => (b.name === typed) - (a.name === typed) || members.has(b.name) - members.has(a.name));
-  const items = others.map(({ name, display_name: shown }) => ({ text: exact(name), label: shown ?? name, note: shown ? `@${name}` : "", person: name }));
-  if (isGroup) return { length: whole.length, items: [...all.sort((a, b) => a.label.length - b.label.length), ...items] };
-  return { length: whole.length, items: [...items.slice(0, SUGGESTED_MAX - Math.min(all.length, SUGGESTED_MAX / 2)), ...all] };
-}
-
 export class Composer {
-  // While a message is edited: {original, save, remove}, as `edit` has got them.
+  // While a message is edited: {original, save, remove}, as `edit` has got them, and the text that the field has `shown` for it.
   #edit = null;
   // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
   #edits = new Map();
   #formatting;
+  #mentions;
   // The stored text of the open draft, as this field has last shown it.
   #shown = "";
   // Whether the last attempt to send has left the text in the field.
@@ -76,6 +41,7 @@ export class Composer {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
     this.uploads = new Uploads(form);
+    this.#mentions = new MentionField(field);
     this.#formatting = new Formatting(field);
     const previewButton = tool("preview", t("Preview"), () => {
       this.#formatting.endTyping();
@@ -86,7 +52,7 @@ export class Composer {
     });
     this.#formatting.bar.append(Object.assign(previewButton, { ariaPressed: "false" }));
     form.querySelector(".attach").after(this.#formatting.fold, this.#formatting.bar);
-    field.before(this.#preview);
+    this.#mentions.node.before(this.#preview);
     this.uploads.list.before(this.#quotation.node);
     form.onsubmit = (event) => {
       event.preventDefault();
@@ -97,18 +63,11 @@ export class Composer {
       this.#changed();
       if (!this.#edit && split(field.value).text) hooks.types();
     };
-    // A comma follows a chosen name directly. The other narrow space also marks the name, and readers do not get it.
-    field.addEventListener("input", ({ data }) => {
-      const at = field.selectionStart - 2;
-      if (!/^[,;?]$/.test(data) || field.value[at] !== "\u2005") return;
-      field.setRangeText(`\u200a${data}`, at, at + 2, "end");
-      this.#changed();
-    });
     field.onkeydown = (event) => this.#onKey(event);
     // Unlike a draft, an edit is not stored.
     addEventListener("beforeunload", (event) => {
       this.#keepEdit();
-      if ([...this.#edits.values()].some((edit) => edit && edit[0] !== edit[1].original)) event.preventDefault();
+      if ([...this.#edits.values()].some((edit) => edit && edit[0] !== edit[1].shown)) event.preventDefault();
     });
     // In the next frame, because an observer must not resize what it observes.
     new ResizeObserver(() => requestAnimationFrame(() => this.#fit())).observe(form);
@@ -159,9 +118,10 @@ export class Composer {
   // Shows `text` in place of the draft, until the user cancels, or `save(text)` is called. If the user empties it, `remove()` is called instead.
   edit(text, save, remove) {
     const original = asTyped(text);
-    this.#show(original, { original, save, remove });
+    const shown = editable(original);
+    this.#show(shown, { original, shown, save, remove });
     this.field.focus();
-    this.field.setSelectionRange(original.length, original.length);
+    this.field.setSelectionRange(shown.length, shown.length);
   }
 
   // Makes `message` of `room` the quotation of the draft. Servers without quotations get a copy in the text.
@@ -169,7 +129,7 @@ export class Composer {
     if (this.#edit) return warn(t("Finish or cancel your edit first."));
     const { room } = this;
     const { disabled, bot } = people.accounts.get(message.sender) ?? {};
-    this.#address(message.isMine || isConversation || disabled || bot ? "" : exact(message.sender));
+    this.#address(message.isMine || isConversation || disabled || bot ? "" : mentionOf(message.sender));
     const answer = subjectOf(id, message).then(({ original, reference }) => {
       if (reference) return reference;
       if (room !== this.room || this.#edit) throw new Error(t("You have left the draft."));
@@ -193,7 +153,7 @@ export class Composer {
   #line(again) {
     if (this.#follow()) return void warn(t("Another tab has changed this draft, so nothing was sent."));
     const [{ room, field: { value } }, { isEmpty, request }] = [this, this.#quotation];
-    const line = withoutEmptyItem(value);
+    const line = this.#edit?.shown === value ? this.#edit.original : withoutEmptyItem(this.#mentions.wire);
     if (this.#edit || isEmpty) return line.trimEnd();
     if (request) {
       if (!chat.session.isOnline) warn(t("The quotation needs a connection. Your message stays in the field until then."));
@@ -212,7 +172,7 @@ export class Composer {
 
   // Adds `words` to the text, on a line of their own.
   append(words) {
-    const text = [this.field.value.trimEnd(), words].filter(Boolean).join("\n");
+    const text = [this.field.value.trimEnd(), withNames(words)].filter(Boolean).join("\n");
     this.#formatting.show({ text, from: text.length, to: text.length });
   }
 
@@ -247,7 +207,7 @@ export class Composer {
 
   async #cancelEdit() {
     const edit = this.#edit;
-    const mayEnd = this.field.value === edit.original || (await confirmed(t("Discard your changes?"), t("Discard"), t("Keep editing")));
+    const mayEnd = this.field.value === edit.shown || (await confirmed(t("Discard your changes?"), t("Discard"), t("Keep editing")));
     if (mayEnd && edit === this.#edit) this.#showDraft();
     this.field.focus();
   }
@@ -268,8 +228,8 @@ export class Composer {
 
   #send() {
     this.#formatting.endTyping();
-    const text = this.#line(() => this.#send());
-    if (text === undefined) return;
+    if (this.#line(() => this.#send()) === undefined || !this.#hasClearNames()) return;
+    const text = this.#line();
     const { room } = this;
     // A command may open a dialog, or another room.
     this.field.focus();
@@ -283,6 +243,14 @@ export class Composer {
     if (edit) this.#saveEdit(text);
     else if (this.hooks.say(text, { uploads: files, reference })) this.#clear(room);
     this.#changed();
+  }
+
+  // Whether it is known whom the typed names mean. If not, the text is sent once that is known.
+  #hasClearNames() {
+    const { room } = this;
+    const answer = this.#edit?.shown === this.field.value || settleNames(this.field);
+    if (answer !== true) answer.then((isClear) => isClear && room === this.room && this.#send());
+    return answer === true;
   }
 
   #saveEdit(line) {
@@ -319,8 +287,9 @@ export class Composer {
 
   #draw() {
     this.#fit();
+    this.#mentions.draw();
     if (this.#preview.hidden) this.#preview.replaceChildren();
-    else withEmoji(this.field.value).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, t("A preview of your message appears here."))));
+    else withEmoji(this.#mentions.wire).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, t("A preview of your message appears here."))));
   }
 
   #keep(room, text) {

@@ -8,6 +8,7 @@ import { markdownOfHtml } from "../text/pasted.js";
 import { BOLD, CODE, ITALIC, SIGNS } from "../text/pieces.js";
 import { Sheet, form, labelled } from "../widgets/dialog.js";
 import { element, letterOf } from "../widgets/dom.js";
+import { replaceRange } from "../widgets/undoable.js";
 import { signOf } from "./icons.js";
 import { isCommand } from "./commands.js";
 
@@ -21,13 +22,6 @@ export const tool = (name, label, onclick) => element("button", { type: "button"
 
 /** The marks that open `styles`. @param {number} styles */
 const openingOf = (styles) => [BOLD, ITALIC, CODE].filter((style) => style & styles).map((style) => SIGNS[style]).join("");
-
-/** Replaces the selection of the focused field, as one step for Ctrl+Z. @param {string} text */
-function insert(text) {
-  // Chromium lays the field out for each line of "insertText", but only once for "insertHTML". A browser may refuse the latter in a field.
-  const isDone = text.trim().includes("\n") && document.execCommand("insertHTML", false, text.replaceAll("&", "&amp;").replaceAll("<", "&lt;"));
-  if (!isDone) document.execCommand(text ? "insertText" : "delete", false, text);
-}
 
 export class Formatting {
   /** A style was switched on without a selection. The user types between its marks, which stand between `before` and `after`. @type {{styles: number, before: string, after: string} | undefined} */
@@ -70,7 +64,7 @@ export class Formatting {
     return { text, from, to };
   }
 
-  /** Changes the field so that Ctrl+Z undoes it, which only an old command does. @param {Draft | undefined} draft */
+  /** Changes the field so that Ctrl+Z undoes it. @param {Draft | undefined} draft */
   show(draft) {
     const { field } = this;
     const { value } = field;
@@ -86,13 +80,7 @@ export class Formatting {
     while (start + end < Math.min(old.length, wanted.length) && old.at(-1 - end) === wanted.at(-1 - end)) end += 1;
     const [from, rest] = [old.slice(0, start).join("").length, old.slice(old.length - end).join("").length];
     const words = draft.text.slice(from, draft.text.length - rest);
-    field.setSelectionRange(from, value.length - rest);
-    if (value !== draft.text) insert(words);
-    // Chromium widens a change to whole graphemes.
-    if (field.value !== draft.text) {
-      field.value = draft.text;
-      field.dispatchEvent(new Event("input"));
-    }
+    replaceRange(field, { from, to: value.length - rest }, words);
     field.setSelectionRange(draft.from, draft.to);
   }
 
@@ -153,6 +141,7 @@ export class Formatting {
   /** @param {InputEvent} event */
   #beforeInput(event) {
     const { inputType, data } = event;
+    if (event.defaultPrevented) return;
     const line = inputType === "insertLineBreak" ? this.#continued() : undefined;
     const result = line ?? (inputType === "insertText" && data ? this.#repair?.(this.draft, data) : undefined);
     if (!result) return;

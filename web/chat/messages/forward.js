@@ -12,8 +12,9 @@ import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { suggest } from "../widgets/suggestions.js";
 import { textOnly } from "./commands.js";
-import { userNames } from "./composer.js";
+import { MentionField } from "./mention_field.js";
 import { send } from "./messaging.js";
+import { settleNames, userNames } from "./naming.js";
 import { OUTSIDERS, drafted, previewOf } from "./quoted.js";
 import { readable, subjectOf, withCopy } from "./quoting.js";
 import { recipientFields } from "./recipients.js";
@@ -49,20 +50,25 @@ function viewOf(dialog, { original, reference }) {
   const offer = element("div", { className: "offer", role: "status", hidden: true },
     element("p", { className: "outsiders" }, OUTSIDERS), element("label", {}, copy, t("Send a copy instead")), hint(aboutCopy));
   const comment = element("textarea", { name: "comment", dir: "auto", rows: 2 });
+  const mentions = new MentionField(comment);
   suggest(comment, userNames);
   const check = async (/** @type {string} */ id) => {
     const now = reference ? await readable({ question: { reference, readers_of: id } }) : { original, hasOutsiders: false };
-    if (id === list.value) offer.hidden = !now.hasOutsiders && !copy.checked;
+    if (id === chosen()) offer.hidden = !now.hasOutsiders && !copy.checked;
     return now;
   };
-  const { query, list } = recipientFields(() => {
+  const { query, list, chosen, titleOf } = recipientFields(() => {
     [offer.hidden, copy.checked] = [true, false];
     // A failure is shown when the form is submitted.
-    if (list.value) check(list.value).catch(() => {});
+    if (chosen()) check(chosen()).catch(() => {});
   });
   const submit = async () => {
-    const [{ value: id, text: title }, wasWarned, isCopy] = [list.selectedOptions[0], !offer.hidden, copy.checked || !reference];
-    const words = textOnly(comment.value.trim(), t("A command cannot be a comment."));
+    const [id, wasWarned, isCopy] = [chosen(), !offer.hidden, copy.checked || !reference];
+    if (!id) throw new Error(t("Choose a room or a person."));
+    const title = titleOf(id);
+    const wordsOf = () => textOnly(mentions.wire.trim(), t("A command cannot be a comment."));
+    if (wordsOf() && !(await settleNames(comment))) throw new Error(t("Nothing was sent, because a name is unclear."));
+    const words = wordsOf();
     const now = await check(id);
     const files = isCopy ? await Promise.all((now.original.files ?? []).map(download)) : [];
     if (!dialog.open || (now.hasOutsiders && !wasWarned)) return t("Nothing was sent yet. Choose whether to send a copy.");
@@ -73,7 +79,7 @@ function viewOf(dialog, { original, reference }) {
   };
   return [
     ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint(t("This text is sent as a copy, which all recipients can read.")), hint(aboutCopy)]),
-    form({ name: "forward", verb: t("Forward"), className: "primary" }, [labelled(tc("recipient", "To"), query), list, offer, labelled(t("Comment"), comment)], submit),
+    form({ name: "forward", verb: t("Forward"), className: "primary" }, [labelled(tc("recipient", "To"), query), list, offer, labelled(t("Comment"), mentions.node)], submit),
   ];
 }
 

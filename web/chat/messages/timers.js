@@ -12,9 +12,12 @@ import { MORNING_HOUR } from "../text/reminders.js";
 import { shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
-import { AUTHOR, FORWARDED, asReminder, asTyped, textOnly } from "./commands.js";
+import { suggest } from "../widgets/suggestions.js";
+import { AUTHOR, FORWARDED, asReminder, asTyped, isCommand, textOnly } from "./commands.js";
 import { linkTo } from "./jump.js";
+import { MentionField, editable, withNames } from "./mention_field.js";
 import { warnOfMissed } from "./missed.js";
+import { settleNames, userNames } from "./naming.js";
 import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
@@ -78,14 +81,18 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped,
   const shown = noticeOf(asReminder(text)) && !room && !isTyped ? translatedWordsOf(asReminder(text)).replace(/[\u2068\u2069]/g, "") : text;
   const title = room ? t("Send later") : t("Remind me");
   const sheet = new Sheet(title);
-  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value: id && room ? asTyped(text) : shown, autofocus: text === "" });
+  const value = id && room ? editable(asTyped(text)) : withNames(shown);
+  const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value, autofocus: text === "" });
+  const mentions = new MentionField(words);
+  if (room) suggest(words, userNames);
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
+    if (room && !isCommand(words.value) && !(await settleNames(words))) throw new Error(t("Nothing was sent, because a name is unclear."));
     if (isOutdated?.()) throw new Error(t("Another tab has changed or sent this draft. Close this dialog to see what is left."));
     if (chosen() < chatNow() - MINUTE_MS) throw new Error(t("This time has passed."));
-    const line = withoutEmptyItem(!room && words.value === shown ? text : words.value).trimEnd() || (quote ? FORWARDED : "");
-    if (room && quote && line !== text.trimEnd()) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
+    const line = withoutEmptyItem(!room && words.value === value ? text : mentions.wire).trimEnd() || (quote ? FORWARDED : "");
+    if (room && quote && words.value !== value) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);
@@ -98,7 +105,7 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped,
     if (room) warnOfMissed(room, wish.text, `${outcome} `);
     return undefined;
   };
-  sheet.show(title, () => [quote ? previewOf(quote, room) : "", form({ name: "timer", verb: id ? t("Save") : title, className: "primary" }, [labelled(room ? tc("noun", "Message") : tc("reminder", "Of what"), words), ...fields], save)]);
+  sheet.show(title, () => [quote ? previewOf(quote, room) : "", form({ name: "timer", verb: id ? t("Save") : title, className: "primary" }, [labelled(room ? tc("noun", "Message") : tc("reminder", "Of what"), mentions.node), ...fields], save)]);
 }
 
 /**

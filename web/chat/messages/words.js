@@ -10,7 +10,7 @@ import { colour } from "../text/code_colours.js";
 import { setDirection } from "../text/direction.js";
 import { formatted } from "../text/formatted.js";
 import { t } from "../text/language.js";
-import { GROUPS, withoutMentionMarks } from "../text/text.js";
+import { GROUPS, isName, withoutMentionMarks } from "../text/text.js";
 import { element, icon } from "../widgets/dom.js";
 import { showOwnEmoji } from "../widgets/own_emoji.js";
 
@@ -107,6 +107,13 @@ export function lineOf(text) {
   for (const picture of body.querySelectorAll("img")) picture.replaceWith(picture.alt);
   for (const block of body.querySelectorAll("p, li, pre, blockquote, th, td")) block.replaceWith(" ", ...block.childNodes, " ");
   return `${hasTag(text, "quote") ? `${t("(with a quotation)")} ` : ""}${body.textContent}`.replace(/\s+/g, " ").trim();
+}
+
+/** As `lineOf`, for a line that is not drawn again when the names of its mentions arrive. @param {string} text */
+export async function namedLineOf(text) {
+  const mentions = [...text.slice(0, 2 * LINE_MAX).matchAll(/[@＠]([a-z][\w-]*)/gi)].map(([, name]) => name.toLowerCase());
+  if (people.isTeam) await people.learn(mentions.filter(isName));
+  return lineOf(text);
 }
 
 /** Marks the words that a search has found. @param {Element} parent @param {string[]} found */

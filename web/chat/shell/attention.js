@@ -5,12 +5,11 @@ import { home, isQuiet, teamName } from "../model/home.js";
 import { formatNumber, t, tn } from "../text/language.js";
 import { withoutMentionMarks } from "../text/text.js";
 import { isBareForward } from "../messages/commands.js";
-import { translatedWordsOf } from "../messages/notices.js";
+import { namedLineOf } from "../messages/words.js";
 import { Sheet, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { keepForAll, ofAll } from "../model/memory.js";
-import { nameOf } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { registration } from "./offline.js";
 
@@ -118,9 +117,10 @@ function chime() {
 
 // The words of the message at `seq`. A forward without a comment has those of its original, if the user may read that.
 async function wordsAt(text, id, seq) {
-  if (!isBareForward(text)) return translatedWordsOf(text);
+  if (!isBareForward(text)) return namedLineOf(text);
   const { quoted: [original] = [] } = await ask("QUOTATION", { quoted_by: seq }, id).catch(() => ({}));
-  return original?.state === "shown" ? t("Forwarded: {{author}}: {{excerpt}}", { author: original.author, excerpt: original.excerpt }) : t("Forwarded: a message that you cannot read");
+  if (original?.state !== "shown") return t("Forwarded: a message that you cannot read");
+  return t("Forwarded: {{author}}: {{excerpt}}", { author: original.author, excerpt: await namedLineOf(String(original.message.content)) });
 }
 
 // A click on the notification calls `open(room)`, or leads to the message at `seq`.
@@ -128,7 +128,7 @@ export async function notify(title, text, room, open, seq) {
   if (isQuiet(home.card)) return;
   if (ofAll().sound) chime();
   if (!isNotifying()) return;
-  const body = withoutMentionMarks(withoutStyles(await wordsAt(text, room, seq))).replace(/(?<=(?:^|\s)@)[a-z][\w-]*/g, (user) => nameOf(user));
+  const body = await wordsAt(text, room, seq);
   // It replaces the last one of its room, which is silent without `renotify`.
   const options = { body: body.slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;

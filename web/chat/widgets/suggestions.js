@@ -2,6 +2,7 @@
 
 import { element, isComposing } from "./dom.js";
 import { faceOf } from "./faces.js";
+import { replaceRange } from "./undoable.js";
 import { language, t } from "../text/language.js";
 
 /**
@@ -22,7 +23,7 @@ export function suggest(field, ...sources) {
   field.ariaAutoComplete = "list";
   field.addEventListener("input", async ({ isTrusted }) => {
     list.close();
-    if (!isTrusted) return;
+    if (!isTrusted || list.isChoosing) return;
     const before = list.before;
     for (const source of sources) {
       const offer = await source(before);
@@ -39,6 +40,7 @@ export function suggest(field, ...sources) {
 class Suggestions {
   // While the list is shown: {box, before, length, items, at}.
   #shown = null;
+  isChoosing = false;
 
   /** @param {HTMLTextAreaElement} field */
   constructor(field) {
@@ -100,7 +102,9 @@ class Suggestions {
 
   #choose(at) {
     const { before, length, items } = this.#shown;
-    if (before === this.before) this.field.setRangeText(items[at].text, before.length - length, before.length, "end");
-    this.field.dispatchEvent(new Event("input", { bubbles: true }));
+    this.close();
+    this.isChoosing = true;
+    if (before === this.before) replaceRange(this.field, { from: before.length - length, to: before.length }, items[at].text);
+    this.isChoosing = false;
   }
 }

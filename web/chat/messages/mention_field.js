@@ -1,0 +1,169 @@
+// Makes a text field treat each chosen mention (text/chosen.js) as one highlighted thing. The field stays the browser's own, and draws its text itself.
+// An invisible copy of the text lies over the field, is laid out alike, and only colours the background of the mentions.
+
+import { home } from "../model/home.js";
+import { shownNames } from "../model/names.js";
+import { nameOf, people } from "../model/people.js";
+import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, widened, wireOf, withChosen } from "../text/chosen.js";
+import { GROUPS } from "../text/text.js";
+import { element } from "../widgets/dom.js";
+import { replaceRange } from "../widgets/undoable.js";
+
+// The properties that decide where a field puts its letters.
+const LAYOUT = ["fontFamily", "fontSize", "fontWeight", "lineHeight", "letterSpacing", "wordSpacing", "padding", "borderWidth", "direction", "textAlign", "overflowWrap", "tabSize"];
+
+/** @param {string} name */
+export const isGroup = (name) => GROUPS.includes(name) || home.groups.has(name);
+
+/** @param {string} name of a user or a group */
+const labelOf = (name) => (people.accounts.has(name) ? nameOf(name) : name);
+
+/** What a field gets for the mention of a user or a group, with a space. Without accounts, there are only user names. @param {string} name */
+export const mentionOf = (name) => `${people.isTeam || people.accounts.has(name) ? chosenText(name, labelOf(name)) : `@${name}`} `;
+
+/** The text of a field for one that was sent or copied from a field. @param {string} text */
+export const withNames = (text) => withChosen(text, labelOf);
+
+/** The text of a field for that of a stored message. @param {string} text */
+export const editable = (text) =>
+  withChosen(text, labelOf, { isKnown: (name) => people.accounts.has(name) || (people.isTeam && isGroup(name)), shownAt: (rest) => shownNames.get(rest) });
+
+export class MentionField {
+  #copy = element("div", { className: "highlights", inert: true, aria: { hidden: "true" } });
+  // The text when it was last drawn, and its chosen mentions.
+  #text = "";
+  /** @type {import("../text/chosen.js").Chosen[]} */
+  #chosen = [];
+  // The selection before the last arrow key, or none after another way of moving it.
+  /** @type {number[]} */
+  #edges = [];
+  #isBusy = false;
+
+  /** `node` takes the place of `field`, and contains it. @param {HTMLTextAreaElement} field */
+  constructor(field) {
+    this.field = field;
+    this.node = element("div", { className: "named" });
+    field.replaceWith(this.node);
+    this.node.append(field, this.#copy);
+    field.addEventListener("beforeinput", (event) => this.#beforeInput(event));
+    field.addEventListener("input", (event) => this.#afterInput(/** @type {InputEvent} */ (event)));
+    for (const type of /** @type {const} */ (["copy", "cut"])) field.addEventListener(type, (event) => this.#toClipboard(event));
+    field.addEventListener("scroll", () => this.#copy.scrollTo(field.scrollLeft, field.scrollTop));
+    new ResizeObserver(() => this.draw()).observe(field);
+    this.#watchSelection();
+    this.draw();
+  }
+
+  /** What the servers get for the text. */
+  get wire() {
+    return wireOf(this.field.value);
+  }
+
+  /** Call it after a script has set the field's value. */
+  draw() {
+    const { field } = this;
+    const text = field.value;
+    [this.#text, this.#chosen] = [text, chosenIn(text)];
+    const mentions = mentionsIn(text);
+    const parts = mentions.flatMap(({ from, to }, at) => [text.slice(mentions[at - 1]?.to ?? 0, from), element("mark", {}, text.slice(from, to))]);
+    // A field shows an empty last line, and a block does not.
+    this.#copy.replaceChildren(...parts, parts.length > 0 ? `${text.slice(mentions.at(-1)?.to)}\n` : "");
+    if (parts.length === 0) return;
+    const style = /** @type {any} */ (getComputedStyle(field));
+    Object.assign(this.#copy.style, Object.fromEntries(LAYOUT.map((name) => [name, style[name]])));
+    this.#copy.scrollTo(field.scrollLeft, field.scrollTop);
+  }
+
+  // A selection that a pointer drags, or an input method holds, is left alone until that ends.
+  #watchSelection() {
+    const { field } = this;
+    const snap = () => this.#snap();
+    const release = () => {
+      this.#isBusy = false;
+      snap();
+    };
+    // Some browsers tell only the document of a selection in a field.
+    field.addEventListener("focus", () => document.addEventListener("selectionchange", snap));
+    field.addEventListener("blur", () => document.removeEventListener("selectionchange", snap));
+    field.addEventListener("keydown", ({ key }) => {
+      snap();
+      this.#edges = key === "ArrowLeft" || key === "ArrowRight" ? [field.selectionStart, field.selectionEnd] : [];
+    }, { capture: true });
+    field.addEventListener("mousedown", () => {
+      [this.#isBusy, this.#edges] = [true, []];
+      addEventListener("mouseup", release, { once: true });
+    });
+    field.addEventListener("compositionstart", () => {
+      this.#isBusy = true;
+    });
+    for (const type of ["compositionend", "dragend", "contextmenu"]) field.addEventListener(type, release);
+  }
+
+  // Moves the caret, and each end of a selection, out of a mention. An arrow key steps over it.
+  #snap() {
+    const { field } = this;
+    const { selectionStart: start, selectionEnd: end } = field;
+    if (this.#isBusy || this.#chosen.length === 0 || field.value !== this.#text) return;
+    const [from, to] = [start, end].map((at, side) => {
+      const one = this.#chosen.find((mention) => mention.from < at && at < mention.to);
+      if (!one) return at;
+      if (this.#edges.length > 0) return at < this.#edges[side] ? one.from : one.to;
+      return (start === end ? at - one.from <= one.label.length / 2 + 1 : side === 0) ? one.from : one.to;
+    });
+    if (from !== start || to !== end) field.setSelectionRange(from, to, field.selectionDirection);
+  }
+
+  /** @param {InputEvent} event */
+  #beforeInput(event) {
+    const { field } = this;
+    const { inputType, data } = event;
+    if (!event.cancelable || event.isComposing) return;
+    this.#snap();
+    const { value, selectionStart: from, selectionEnd: to } = field;
+    const replace = (/** @type {{from: number, to: number}} */ range, /** @type {string} */ words) => {
+      event.preventDefault();
+      replaceRange(field, range, words);
+    };
+    const deleted = from === to && deletedAt(value, from, inputType);
+    const pasted = inputType === "insertFromPaste" && data?.replace(/\r\n?/g, "\n");
+    // A comma follows a chosen name directly.
+    const followsName = from === to && value[from - 1] === " " && this.#chosen.some((one) => one.to === from - 1);
+    if (deleted) replace(deleted, "");
+    else if (pasted && withNames(pasted) !== pasted) replace({ from, to }, withNames(pasted));
+    else if (inputType === "insertText" && followsName && /^[,;?]$/.test(data ?? "")) replace({ from: from - 1, to }, data ?? "");
+  }
+
+  /** @param {InputEvent} event */
+  #afterInput({ inputType = "" }) {
+    const former = this.#text;
+    this.draw();
+    const text = this.#text;
+    // The browser refuses a command while it runs another one.
+    if (!inputType.startsWith("history")) queueMicrotask(() => this.field.value === text && this.#repair(former, text));
+  }
+
+  /** The keyboard of a phone deletes without asking. And text from elsewhere must not show one name and mean another. @param {string} former @param {string} text */
+  #repair(former, text) {
+    const { field } = this;
+    const remains = remainsOf(former, text, field.selectionStart);
+    const trueText = (/** @type {{user: string}} */ { user }) => chosenText(user, labelOf(user));
+    const foreign = this.#chosen.find((one) => ![former, trueText(one)].some((known) => known.includes(text.slice(one.from, one.to))));
+    if (remains) replaceRange(field, remains, "");
+    else if (foreign) {
+      const fromEnd = text.length - Math.max(field.selectionEnd, foreign.to);
+      replaceRange(field, foreign, trueText(foreign));
+      field.setSelectionRange(field.value.length - fromEnd, field.value.length - fromEnd);
+      this.#repair(former, field.value);
+    }
+  }
+
+  /** The clipboard gets user names, which mean the same account in every client. Pasting shows the names again. @param {ClipboardEvent} event */
+  #toClipboard(event) {
+    const { field } = this;
+    const range = widened(field.value, { from: field.selectionStart, to: field.selectionEnd });
+    if (!event.clipboardData || chosenIn(field.value.slice(range.from, range.to)).length === 0) return;
+    event.preventDefault();
+    event.clipboardData.setData("text/plain", wireOf(field.value, range.from, range.to));
+    if (event.type === "cut") replaceRange(field, range, "");
+  }
+}

@@ -1,0 +1,61 @@
+// Whom a typed name can mean. The servers know user names and whole display names (src/domain/shown_names.rs). A writer also uses a part of a name.
+
+import { spellings } from "./text.js";
+
+/**
+ * @typedef {{name: string, display_name?: string, disabled?: boolean}} Person
+ * @typedef {{user: string, length: number}} Fit A user, and how much of the text names that user.
+ */
+
+// The most characters of a display name in a mention.
+const LENGTH_MAX = 64;
+// A name cannot end before this: the rest of a word or of an address. The first is for scripts that have spaces between their words.
+const IN_SPACED_WORD = /^[\-_.@]?[[\p{L}\p{M}\p{N}]&&[\0-\u0dff\u1e00-\u1fff]]/v;
+const IN_WORD = /^[-_.@]?[\p{L}\p{M}\p{N}]/u;
+
+/** Names with the same key are the same for the servers. @param {string} name */
+const keyOf = (name) => name.normalize("NFD").toLowerCase().replace(/[ .\u00a0\u3000]/g, "-").replaceAll("’", "'");
+
+/** @param {string} text */
+export const firstWordOf = (text) => /^[\p{L}\p{M}\p{N}]+(?:[-_][\p{L}\p{M}\p{N}]+)*/u.exec(text.slice(0, LENGTH_MAX))?.[0] ?? "";
+
+/** The beginnings of `text` that can be a name, the longest first. @param {string} text @param {RegExp} goesOn */
+function beginningsOf(text, goesOn) {
+  const [line] = text.slice(0, LENGTH_MAX).split(/[\n\u2005\u200a]/);
+  return Array.from({ length: line.length }, (_, cut) => line.slice(0, line.length - cut)).filter((name) => /\S$/.test(name) && !goesOn.test(text.slice(name.length, name.length + 3)));
+}
+
+/** Those of `people` whose whole display name `text` begins with. @param {string} text @param {Person[]} people @returns {Fit[]} */
+function byWholeName(text, people) {
+  const keys = people.map(({ display_name: shown = "" }) => keyOf(shown));
+  const typed = beginningsOf(text, IN_SPACED_WORD).find((name) => keys.includes(keyOf(name)));
+  const bearers = typed ? people.filter((_, at) => keys[at] === keyOf(typed)) : [];
+  const active = bearers.filter(({ disabled }) => !disabled);
+  return (active.length > 0 ? active : bearers.slice(0, 1)).map(({ name }) => ({ user: name, length: typed?.length ?? 0 }));
+}
+
+/** Everybody with whose words `text` begins, in any spelling: a first name, a last name, or several. @param {string} text @param {Person[]} people @returns {Fit[]} */
+export function byWords(text, people) {
+  const spaced = (/** @type {string} */ name) => ` ${name.replace(/[\s.,()-]+/g, " ").replaceAll("’", "'").trim()} `;
+  const typed = beginningsOf(text, IN_WORD).filter((name) => /[\p{L}\p{M}\p{N}]$/u.test(name) && !/[,()]|\. /.test(name));
+  const wanted = typed.map((name) => spaced(spellings(name)[0]));
+  return people.filter(({ disabled }) => !disabled).flatMap(({ name, display_name: shown = "" }) => {
+    const names = spellings(shown).map(spaced);
+    const at = wanted.findIndex((words) => names.some((spelling) => spelling.includes(words)));
+    return at < 0 ? [] : [{ user: name, length: typed[at].length }];
+  });
+}
+
+/**
+ * The people whom the name at the start of `text` can mean. Empty if nobody fits, or if the servers find the one person by themselves.
+ * @param {string} text @param {Person[]} people @param {(name: string) => boolean} isUser also for groups @returns {Fit[]}
+ */
+export function fitsOf(text, people, isUser) {
+  const [word, whole] = [firstWordOf(text), byWholeName(text, people)];
+  const isUserName = isUser(word.normalize("NFKC").toLowerCase());
+  if (whole.length > 1 && !(isUserName && whole[0].length <= word.length)) return whole;
+  if (whole.length > 0 || isUserName || /^[\w-]+[\u2005\u200a]/.test(text)) return [];
+  const fits = byWords(text, people);
+  const longest = Math.max(0, ...fits.map(({ length }) => length));
+  return fits.filter(({ length }) => length === longest);
+}
