@@ -46,8 +46,9 @@ async function search(room, pages) {
 
 /** @param {Room} room */
 export function showFiles(room) {
-  let [rechecks, loadedRevision] = [0, -1];
-  const revision = () => revisions.get(room.id) ?? 0;
+  let [rechecks, loadedRevision] = [0, ""];
+  const newestWithFiles = () => [...room.updates].reduce((newest, [seq, { content }]) => (content?.files ? Math.max(newest, seq) : newest), 0);
+  const revision = () => `${revisions.get(room.id)} ${newestWithFiles()}`;
   const recheck = () => {
     rechecks += 1;
     changed();
