@@ -75,6 +75,7 @@
     not(all(
         feature = "mail",
         feature = "oidc",
+        feature = "previews",
         feature = "push",
         feature = "ring",
         feature = "s3",

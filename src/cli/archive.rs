@@ -221,7 +221,9 @@ impl Contents<'_> {
         };
         let mut rooms = self.rooms.intersection(&with_files);
         rooms.try_for_each(|room_id| {
-            self.archivist.messages(room_id, |it| it.files.iter().try_for_each(&mut copy))
+            self.archivist.messages(room_id, |mut message| {
+                message.all_files().try_for_each(|file| copy(file))
+            })
         })
     }
 
@@ -241,7 +243,7 @@ impl Contents<'_> {
         {
             *quote = ArchivedQuote::default();
         }
-        for file in message.files.iter_mut().filter(|it| !self.lost.contains(&it.number)) {
+        for file in message.all_files().filter(|it| !self.lost.contains(&it.number)) {
             file.path = Some(path_of(file));
         }
         message

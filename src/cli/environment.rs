@@ -10,7 +10,7 @@ use crate::config::key_file::KEY_VARIABLE;
 const PREFIX: &str = "ROUNDTABLE_";
 
 /// Variables that are no options: secrets, and those of the project's tests and deployment files.
-const OTHERS: [&str; 9] = [
+const OTHERS: [&str; 10] = [
     KEY_VARIABLE,
     password::VARIABLE,
     compose::VARIABLE,
@@ -18,6 +18,7 @@ const OTHERS: [&str; 9] = [
     "ROUNDTABLE_BROWSER",
     "ROUNDTABLE_IMAGE",
     "ROUNDTABLE_PAGE_FOLDER",
+    "ROUNDTABLE_PREVIEWS_FROM_LOOPBACK",
     "ROUNDTABLE_PUSH_TO_LOOPBACK",
     "ROUNDTABLE_SERVERS",
 ];

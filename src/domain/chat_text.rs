@@ -12,6 +12,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use serde::Serialize;
+
 /// Begins and ends the special part of a text.
 const SPECIAL: char = '\u{1}';
 /// The longest tags that are passed on, in bytes. IRC allows no more.
@@ -60,6 +62,8 @@ impl<'a> ChatText<'a> {
     pub(crate) const REMINDER: &'static str = "+roundtable/reminder";
     /// Begins the tag with the [controls](crate::domain::content::controls) of a new message. Readers do not get this tag.
     pub(crate) const PANEL: &'static str = "+roundtable/panel=";
+    /// The same for the [preview of a link](crate::domain::content::link_preview).
+    pub(crate) const PREVIEW: &'static str = "+roundtable/preview=";
 
     /// A text of this kind, without tags.
     pub fn new(kind: TextKind, text: &'a str) -> Self {
@@ -97,13 +101,41 @@ impl<'a> ChatText<'a> {
 
     /// The value of the tag [`PANEL`](Self::PANEL).
     pub(crate) fn panel(&self) -> Option<&'a str> {
-        self.tags.split(';').find_map(|tag| tag.strip_prefix(Self::PANEL))
+        self.tag_after(Self::PANEL)
+    }
+
+    /// The rest of the first tag that begins with `prefix`.
+    pub(crate) fn tag_after(&self, prefix: &str) -> Option<&'a str> {
+        self.tags.split(';').find_map(|tag| tag.strip_prefix(prefix))
+    }
+
+    /// The `content` of a CHAT whose only tag that begins with `prefix` has `value`, as JSON.
+    pub(crate) fn with_json_tag(
+        content: &str,
+        prefix: &str,
+        value: Option<&impl Serialize>,
+    ) -> String {
+        let text = ChatText::parse(content);
+        if value.is_none() && text.tag_after(prefix).is_none() {
+            return content.into();
+        }
+        let json = value.map(|value| serde_json::to_string(value).expect("it has string keys"));
+        let tag = json.map(|json| format!("{prefix}{}", json.replace(';', "\\u003b")));
+        let others =
+            text.tags.split(';').filter(|tag| !text.tags.is_empty() && !tag.starts_with(prefix));
+        let mut tags = others.chain(tag.as_deref()).collect::<Vec<_>>().join(";");
+        // Tags within the text were never checked, so they must not become those of the message.
+        if tags.is_empty() && ChatText::parse(text.text).text != text.text {
+            tags = prefix.trim_end_matches('=').into();
+        }
+        ChatText { tags: &tags, ..text }.to_string()
     }
 
     /// The valid tags that a client may pass on to others: name and escaped value.
     pub fn client_tags(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let is_valid = |text: &str| !text.chars().any(|c| c == ' ' || c.is_control());
-        let is_passed_on = |tag: &&str| !tag.starts_with(Self::PANEL);
+        let is_passed_on =
+            |tag: &&str| !tag.starts_with(Self::PANEL) && !tag.starts_with(Self::PREVIEW);
         let bytes =
             || self.tags.split(';').filter(is_passed_on).map(|tag| tag.len() + 1).sum::<usize>();
         let fits = self.tags.len() <= TAGS_BYTES_MAX || bytes() <= TAGS_BYTES_MAX + 1;

@@ -38,6 +38,8 @@ pub(crate) mod home;
 pub(crate) mod import;
 mod limits;
 mod link;
+#[cfg_attr(not(feature = "previews"), allow(dead_code))]
+pub(crate) mod link_preview;
 pub(crate) mod login;
 #[cfg(feature = "replicated-log")]
 pub(crate) mod machines;

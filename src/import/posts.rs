@@ -10,6 +10,7 @@ use super::spool::Sorted;
 use super::{Progress, Stage, spool_fault};
 use crate::domain::Index;
 use crate::domain::content::import::{ImportItem, ImportedPost, PostKey};
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::{Reaction, Upload};
 use crate::domain::emoji::as_reaction;
 use crate::domain::formatting::{is_code, without_ansi};
@@ -18,6 +19,7 @@ use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::messages::pins::PINS_MAX;
 use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 
 mod earlier;
 mod postponed;
@@ -177,8 +179,38 @@ impl Sender<'_> {
         if let Some(references) = &post.references {
             text = self.with_new_links(&text, references)?;
         }
-        let message = ImportedPost { by: by.to_string(), text, files, ..message };
+        let link_preview = self.preview_in(&text, post, by)?;
+        let message = ImportedPost { by: by.to_string(), text, files, link_preview, ..message };
         self.push_with_placeholders(message, &postponed, number)
+    }
+
+    /// The card of `post` with its uploaded picture, if its link is in `text`.
+    fn preview_in(
+        &mut self,
+        text: &str,
+        post: &Post,
+        by: &Name,
+    ) -> Result<Option<Box<LinkPreview>>, ImportError> {
+        let Some((preview, picture)) = &post.link_preview else { return Ok(None) };
+        if !preview.is_linked_in(text) || !self.takes_preview(preview) {
+            return Ok(None);
+        }
+        let number = match picture.as_ref().map(|picture| self.upload(picture, by)).transpose()? {
+            Some(Uploaded::As(number)) => Some(number),
+            _ => None,
+        };
+        Ok(Some(preview.with_picture(number)))
+    }
+
+    /// Whether the servers can store `preview`. If not, this reports it as lost.
+    pub(super) fn takes_preview(&mut self, preview: &LinkPreview) -> bool {
+        let what = match preview.check() {
+            Ok(()) if self.plan.rules >= V0_8 => return true,
+            Ok(()) => "previews of links, which need version 0.8 on all servers",
+            Err(_) => "previews of links that are not valid here",
+        };
+        self.plan.report.left_out.add(what, "");
+        false
     }
 
     /// Counts a post within the times that the room `number` has got. It has become so many `messages`, unless its sender was removed.

@@ -18,6 +18,7 @@ use crate::domain::content::archive::ArchivedReferences;
 use crate::domain::content::controls::Panel;
 use crate::domain::content::home::Groups;
 use crate::domain::content::import::RoomRights;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Role, Rule};
 
@@ -218,6 +219,8 @@ pub(crate) struct Post {
     /// `None` unless the export is an archive of Roundtable. Only there does a link name a message of the export.
     pub(crate) references: Option<ArchivedReferences>,
     pub(crate) panel: Option<Box<Panel>>,
+    /// The card of one of its links, and the picture of that card.
+    pub(crate) link_preview: Option<(Box<LinkPreview>, Option<Attachment>)>,
 }
 
 /// One person's reaction to a message.

@@ -85,6 +85,11 @@ impl Sender<'_> {
                 timer.quote = self.quote_of(&references);
                 timer.text = self.with_new_links(&timer.text, &references)?;
             }
+            if let ImportItem::Timer(_, timer) = &mut item {
+                let preview =
+                    timer.link_preview.take().filter(|preview| self.takes_preview(preview));
+                timer.link_preview = preview.map(|preview| preview.with_picture(None));
+            }
             self.link.as_mut().map_or(Ok(()), |cluster| cluster.push(item))?;
         }
         self.flush()

@@ -181,7 +181,8 @@ fn attachment(file: &ArchivedFile, listing: Listing) -> Result<Option<Attachment
 }
 
 fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<(), Fault> {
-    sink.found(1, line.files.len());
+    let link_picture = line.link_picture.map_or(Ok(None), |file| attachment(&file, listing))?;
+    sink.found(1, line.files.len() + link_picture.iter().len());
     let (mut text, mut attachments) = (line.text, Vec::new());
     for file in line.files {
         let Some(found) = attachment(&file, listing)? else {
@@ -217,6 +218,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         attachments,
         references: Some(line.references),
         panel: line.panel,
+        link_preview: line.link_preview.map(|preview| (preview, link_picture)),
     };
     sink.post(post).map_err(Fault::Other)
 }

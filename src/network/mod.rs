@@ -69,6 +69,7 @@ pub(crate) mod host_names;
     feature = "acme",
     feature = "import",
     feature = "oidc",
+    feature = "previews",
     feature = "push",
     feature = "s3"
 ))]

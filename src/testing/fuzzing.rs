@@ -274,6 +274,27 @@ pub fn sharing(data: &[u8]) {
     );
 }
 
+/// Reads what the site of a link answers: a page, whose first line is also its `Content-Type`, and a picture. Then reads it as a CHAT with a card.
+#[cfg(feature = "previews")]
+pub fn previews(data: &[u8]) {
+    use crate::domain::content::link_preview::{LinkPreview, with_preview};
+    use crate::server::workers::previews::{html, visit};
+
+    let text = String::from_utf8_lossy(data);
+    let _ = visit::is_usable_picture(data);
+    let html::Summary { title, description, .. } =
+        html::summary_of(data, text.lines().next().unwrap_or_default());
+    let preview =
+        LinkPreview { url: "https://a.example/".into(), title, description, picture: None };
+    if !preview.title.is_empty() {
+        assert_eq!(LinkPreview::sent_in(&with_preview("see", Some(&preview))), Some(Ok(preview)));
+    }
+    if let Some(Ok(sent)) = LinkPreview::sent_in(&text) {
+        let _ = sent.is_linked_in(&text);
+        assert_eq!(LinkPreview::sent_in(&with_preview(&text, None)), None);
+    }
+}
+
 /// Reads an export of Slack or Mattermost, or one file of it.
 #[cfg(feature = "import")]
 pub fn export(data: &[u8]) {
@@ -323,6 +344,8 @@ mod tests {
         #[cfg(feature = "irc")]
         ("irc", irc),
         ("markdown", markdown),
+        #[cfg(feature = "previews")]
+        ("previews", previews),
         #[cfg(feature = "replicated-log")]
         ("query", query),
         #[cfg(all(feature = "replicated-log", feature = "web"))]

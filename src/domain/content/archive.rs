@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::controls::Panel;
 use super::import::{Readers, RoomRights};
+use super::link_preview::LinkPreview;
 use super::{Reaction, Role, Rule};
 use crate::domain::Index;
 
@@ -109,8 +110,20 @@ pub(crate) struct ArchivedMessage {
     pub(crate) files: Vec<ArchivedFile>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) panel: Option<Box<Panel>>,
+    /// Without the number of its picture.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<LinkPreview>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_picture: Option<ArchivedFile>,
     #[serde(default, skip_serializing_if = "ArchivedReferences::is_empty")]
     pub(crate) references: ArchivedReferences,
+}
+
+impl ArchivedMessage {
+    /// Its files, and the picture of its card.
+    pub(crate) fn all_files(&mut self) -> impl Iterator<Item = &mut ArchivedFile> {
+        self.files.iter_mut().chain(&mut self.link_picture)
+    }
 }
 
 /// The other messages that a message or a timer names.

@@ -206,22 +206,7 @@ impl Panel {
 
 /// The `content` of a CHAT with `panel` as its only one.
 pub(crate) fn with_panel(content: &str, panel: Option<&Panel>) -> String {
-    let text = ChatText::parse(content);
-    if panel.is_none() && text.panel().is_none() {
-        return content.into();
-    }
-    let tag = panel
-        .map(|panel| format!("{}{}", ChatText::PANEL, panel.to_json().replace(';', "\\u003b")));
-    let others = text
-        .tags
-        .split(';')
-        .filter(|tag| !text.tags.is_empty() && !tag.starts_with(ChatText::PANEL));
-    let mut tags = others.chain(tag.as_deref()).collect::<Vec<_>>().join(";");
-    // Tags within the text were never checked, so they must not become those of the message.
-    if tags.is_empty() && ChatText::parse(text.text).text != text.text {
-        tags = ChatText::PANEL.trim_end_matches('=').into();
-    }
-    ChatText { tags: &tags, ..text }.to_string()
+    ChatText::with_json_tag(content, ChatText::PANEL, panel)
 }
 
 /// EDIT. It is the released [`Edit`](super::Edit) with the new controls of the message. Without a panel, the message loses its controls.
@@ -231,6 +216,9 @@ pub(crate) struct Revision {
     pub(crate) text: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) panel: Option<Box<Panel>>,
+    /// Whether it only removes the preview of a link. `text` is then the present text, which an older home site stores again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) remove_preview: bool,
 }
 
 /// The use of a button or a menu.

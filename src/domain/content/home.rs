@@ -133,6 +133,10 @@ pub(crate) enum TeamChange {
     Language {
         language: String,
     },
+    /// Whether the servers of this site fetch and store previews of links.
+    LinkPreviews {
+        enabled: bool,
+    },
     /// Gives a slash command to a bot of this site. An empty `bot` removes the command.
     Command {
         name: String,
@@ -149,7 +153,7 @@ impl TeamChange {
 
     /// Whether version 0.7 cannot read it.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
-        matches!(self, Self::Language { .. })
+        matches!(self, Self::Language { .. } | Self::LinkPreviews { .. })
     }
 
     /// Whether it concerns everybody, at all sites.
@@ -159,6 +163,7 @@ impl TeamChange {
             Self::Invite { .. }
                 | Self::Revoke { .. }
                 | Self::Language { .. }
+                | Self::LinkPreviews { .. }
                 | Self::Command { .. }
         )
     }
@@ -245,4 +250,7 @@ pub(crate) struct HomeAnswer {
     /// Whether all servers take a [quotation](super::quotation).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_quotations: bool,
+    /// For an account: whether previews of links are turned on. Absent unless this server can fetch them, and all can store them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) link_previews: Option<bool>,
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::controls::Panel;
+use super::link_preview::LinkPreview;
 use super::quotation::Reference;
 use super::{FileHash, Reaction, Role, Rule, Upload, is_zero};
 use crate::domain::Index;
@@ -121,9 +122,10 @@ impl ImportItem {
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
-    /// Whether it is a [late](ImportedPost::late) post or has a language, which need version 0.8.
+    /// Whether it is a [late](ImportedPost::late) post, or has a language or the preview of a link, which need version 0.8.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
-        matches!(self, Self::Post(post) if post.late)
+        matches!(self, Self::Post(post) if post.late || post.link_preview.is_some())
+            || matches!(self, Self::Timer(_, timer) if timer.link_preview.is_some())
             || matches!(self, Self::Person(person) if !person.language.is_empty())
             || matches!(self, Self::Change(change) if change.needs_rules_0_8())
     }
@@ -293,6 +295,8 @@ pub(crate) struct ImportedPost {
     pub(crate) quote: Option<Reference>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) panel: Option<Box<Panel>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<LinkPreview>>,
     /// Whether it brings a file that an earlier import of its post has lacked. Its key may lie within the [`Runs`], and never joins them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) late: bool,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::bots::Context;
 use super::controls::Control;
+use super::link_preview::LinkPreview;
 use super::{SharedFile, is_zero};
 use crate::domain::Index;
 
@@ -70,6 +71,8 @@ pub struct Update {
     /// Its buttons and menus.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) controls: Vec<Control>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<LinkPreview>>,
     /// Whether it was deleted.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,

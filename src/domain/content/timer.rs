@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::is_zero;
+use super::link_preview::LinkPreview;
 use super::quotation::Reference;
 use crate::domain::refusal_text::{RefusalText, text};
 
@@ -27,6 +28,9 @@ pub(crate) struct Timer {
     /// What its message will quote.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quote: Option<Reference>,
+    /// The card of its message. It has no picture, because an upload waits only for a day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<LinkPreview>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +77,11 @@ impl TimerRequest {
         matches!(self, Self::Set(Timer { quote: Some(_), .. }))
     }
 
+    /// The card of the timer that it sets.
+    pub(crate) fn link_preview(&self) -> Option<&LinkPreview> {
+        if let Self::Set(timer) = self { timer.link_preview.as_deref() } else { None }
+    }
+
     /// What is wrong with it, if anything.
     pub(crate) fn fault(&self) -> Option<RefusalText> {
         let (id, at, text) = match self {
@@ -101,6 +110,11 @@ impl TimerRequest {
 }
 
 impl Timer {
+    /// The size of its texts.
+    pub(crate) fn bytes(&self) -> usize {
+        self.text.len() + self.link_preview.as_deref().map_or(0, LinkPreview::bytes)
+    }
+
     /// Makes a message that cannot go to `place` a reminder, so that its text is not lost.
     pub(crate) fn give_back(&mut self, place: &str, reason: &str) {
         self.text = format!("Not sent to {place}: {reason}.\n\n{}", self.text);

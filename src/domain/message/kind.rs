@@ -195,6 +195,8 @@ pub enum Kind {
     Command,
     /// A client asks how to quote a message, or what a message quotes; and the answer.
     Quotation,
+    /// An account asks its server for the card of a link; and the answer.
+    LinkPreview,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -310,7 +312,7 @@ impl Kind {
             T::Thread | T::Rooms | T::Inbox | T::People | T::Typing => QUESTION.since(3),
             // Only the server that is asked has to know these.
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => QUESTION.since(3),
-            T::Events | T::Quotation => QUESTION.since(3),
+            T::Events | T::Quotation | T::LinkPreview => QUESTION.since(3),
             T::Command => QUESTION.since(6),
             T::Delivered => CHANGE.since(6),
             T::Stats => Rules { feature: "statistics", ..QUESTION },

@@ -169,6 +169,8 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "TeamChange" => rewrite::<content::home::TeamChange>(content),
         "QuotationRequest" => rewrite::<content::quotation::QuotationRequest>(content),
         "Quotation" => rewrite::<content::quotation::Quotation>(content),
+        "PreviewRequest" => rewrite::<content::link_preview::PreviewRequest>(content),
+        "PreviewAnswer" => rewrite::<content::link_preview::PreviewAnswer>(content),
         "HomeRequest" => rewrite::<content::home::HomeRequest>(content),
         "HomeAnswer" => rewrite::<content::home::HomeAnswer>(content),
         "Naming" => rewrite::<content::Naming>(content),

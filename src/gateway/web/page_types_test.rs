@@ -24,6 +24,7 @@ fn lists_of(kind: Kind) -> &'static str {
         T::Audit
         | T::Marked
         | T::Quotation
+        | T::LinkPreview
         | T::Stats
         | T::History
         | T::Search

@@ -119,6 +119,7 @@ pub(super) fn post(
         attachments: Vec::new(),
         references: None,
         panel: None,
+        link_preview: None,
         id,
     };
     for (file, found) in files {

@@ -258,6 +258,10 @@ impl Archivist<'_> {
             size: it.upload.size,
             path: None,
         };
+        let link_picture = details.link_preview.as_ref().and_then(|preview| {
+            let (number, size) = (preview.picture?, self.0.files.file(preview.picture?)?.size);
+            Some(ArchivedFile { number, name: "link-preview".into(), size, path: None })
+        });
         Ok(msg.or(tombstone.as_ref()).filter(|_| is_shown).map(|msg| ArchivedMessage {
             id: seq,
             room: self.room_at(room_id, seq),
@@ -273,6 +277,8 @@ impl Archivist<'_> {
             edited_ms: details.edited_ms,
             reactions: details.reactions,
             panel: details.panel,
+            link_preview: details.link_preview.map(|preview| preview.with_picture(None)),
+            link_picture,
             files: details.files.into_iter().map(file).collect(),
         }))
     }

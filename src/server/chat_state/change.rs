@@ -203,7 +203,9 @@ impl Change {
             T::Users | T::History | T::Search | T::Stats | T::Thread => return Self::Nothing,
             T::Rooms | T::Home | T::Inbox | T::People | T::Download => return Self::Nothing,
             T::Typing | T::Update | T::Directory | T::Roster | T::Presence => return Self::Nothing,
-            T::Resume | T::Resolve | T::Events | T::Command | T::Quotation => return Self::Nothing,
+            T::Resume | T::Resolve | T::Events | T::Command | T::Quotation | T::LinkPreview => {
+                return Self::Nothing;
+            }
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync => return Self::Nothing,
             T::MetadataUpdate | T::Election | T::ElectionOk => return Self::Nothing,

@@ -39,7 +39,11 @@ impl Exporter<'_> {
                 if msg.seq < Some(until) && (is_partner || msg.sender_id == name) {
                     write(json!({ "message": as_shown(&msg) }));
                     let read = || self.0.messages.details(room_id, msg.seq.unwrap_or_default());
-                    if let Some(panel) = self.0.messages.cache().patiently(read).unwrap_or_default().panel {
+                    let details = self.0.messages.cache().patiently(read).unwrap_or_default();
+                    if let Some(card) = details.link_preview {
+                        write(json!({ "link_preview": { "room_id": room_id, "seq": msg.seq, "card": card } }));
+                    }
+                    if let Some(panel) = details.panel {
                         write(json!({ "controls": { "room_id": room_id, "seq": msg.seq, "panel": panel } }));
                     }
                 }

@@ -7,6 +7,7 @@
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::V0_6;
 use super::{Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
+use crate::domain::content::link_preview::with_preview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
@@ -34,6 +35,7 @@ fn chat_of(user: &str, timer: &Timer) -> Message {
         room_id => (room_id.into(), ""),
     };
     let text = ChatText { tags, text: &timer.text, ..ChatText::default() }.to_string();
+    let text = with_preview(&text, timer.link_preview.as_deref());
     let chat = Message::of(Kind::Chat, user).with_id(format!("timer-{}", hex::encode(&hash[..8])));
     let chat = Message {
         session: Some(TIMER_SESSION.into()),

@@ -349,6 +349,11 @@ impl Imports {
             reactions: post.reactions,
             quote: post.quote.map(Box::new),
             panel: post.panel.filter(|panel| panel.check().is_ok()),
+            link_preview: (post.link_preview)
+                .filter(|preview| editor.now.has_rules(V0_8) && preview.check().is_ok())
+                .and_then(|preview| {
+                    editor.files.attach_preview(editor.people, (&said, seq), &preview)
+                }),
             imported: true,
             ..Details::default()
         };

@@ -62,6 +62,7 @@ impl Overview<'_> {
             C::Edit(edit) => {
                 is_keyed
                     || is_0_4 && state.marks.changes_mentions(&state.people, edit)
+                    || is_0_8 && edit.remove_preview
                     || is_0_7
                         && (edit.panel.is_some() || state.people.may_mail_mention_in(&edit.text))
             }
@@ -75,7 +76,12 @@ impl Overview<'_> {
             C::Kick(_) => is_keyed || is_0_5 && state.count_accounts() > 0,
             C::Room(_) => is_0_4,
             C::Read(_) => is_keyed || is_0_6 && is_site,
-            C::Timer(timer) => is_0_4 || is_0_6 || is_0_7 && timer.is_quoting(),
+            C::Timer(timer) => {
+                is_0_4
+                    || is_0_6
+                    || is_0_7 && timer.is_quoting()
+                    || is_0_8 && timer.link_preview().is_some()
+            }
             C::Account(order) => account_uses(version, order),
             C::OutdatedAccount => false,
             C::Team(change) => {
@@ -119,7 +125,9 @@ impl Overview<'_> {
         version == V0_4
             && (!people.accounts().is_empty() && has_new_mentions() || goes_to_room(chat))
             || version == V0_5 && people.mentions_by_display_name(chat)
-            || version == V0_8 && self.would_mark_unseen(chat)
+            || version == V0_8
+                && (self.would_mark_unseen(chat)
+                    || ChatText::parse(content).tag_after(ChatText::PREVIEW).is_some())
             || version == V0_7
                 && (Reference::sent_in(content).is_some()
                     || ChatText::parse(content).panel().is_some())

@@ -7,6 +7,7 @@
 //! | `certificates` | the leader | `acme`, and one for each request; on each server, `acme-tls` loads the results |
 //! | `sign_on` | each server | `provider` renews the keys; `sign-on` starts a `verifier` for each login |
 //! | `files` | each server | `files` fetches and removes shared files; `bucket` with `--files-at`; `backup` with `--backup-to` |
+//! | `previews` | each server | `previews` starts a `preview` for each link that a writer asks about |
 //! | `search` | each server | `indexer` fills the index, and `searcher` answers from it |
 //! | [`planner`] | each server | `planner` starts a `plan` for each operator's request that waits for its consequences |
 //! | [`settings`] | each server | `settings` gives the chat's new settings to the other jobs |
@@ -21,6 +22,8 @@ use std::sync::Arc;
 
 use super::threads::Shell;
 
+#[cfg(any(feature = "previews", feature = "push"))]
+mod addresses;
 #[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
 mod carrier;
 #[cfg(feature = "acme")]
@@ -32,6 +35,8 @@ pub(super) mod leader;
 #[cfg(feature = "mail")]
 pub(crate) mod mail;
 mod planner;
+#[cfg(feature = "previews")]
+pub(crate) mod previews;
 #[cfg(feature = "push")]
 pub(super) mod push;
 #[cfg(feature = "search")]
@@ -56,6 +61,8 @@ pub(super) fn start(
     data.map_or(Ok(()), |data| search::start(shell, data))?;
     #[cfg(feature = "web")]
     data.map_or(Ok(()), |data| files::start(shell, data))?;
+    #[cfg(feature = "previews")]
+    previews::start(shell)?;
     planner::start(shell, address)?;
     settings::start(shell)
 }

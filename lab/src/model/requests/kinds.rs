@@ -68,7 +68,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Team], Deeds(&[V::AddEmoji, V::SetGroup, V::SetMeeting])),
     (&[K::Enrol], Left("it admits a machine, and changes nothing for people; `make operation-test` sends it")),
     (&[K::Delivered], Left("it is a position, and gives no right; `make bots-test` sends it")),
-    (&[K::Events, K::Command, K::Quotation], NoChange),
+    (&[K::Events, K::Command, K::Quotation, K::LinkPreview], NoChange),
     (&[K::History, K::Search, K::Stats, K::Users, K::Thread, K::Rooms, K::Inbox, K::Directory, K::Roster], NoChange),
     (&[K::Presence, K::Resume, K::People, K::Marked, K::Home, K::Download, K::Status, K::Resolve], NoChange),
     (&[K::Ack, K::Error, K::Update, K::Typing, K::Heartbeat, K::Discovery, K::Hello], NoChange),

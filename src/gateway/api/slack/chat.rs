@@ -164,8 +164,12 @@ pub(super) fn replace(method: &mut Method, room: &str, index: Index) -> Outcome<
             "only the sender of a message can edit it",
         ));
     }
-    let request =
-        Message::of(Kind::Edit, "").in_room(room).with_content(&Revision { index, text, panel });
+    let request = Message::of(Kind::Edit, "").in_room(room).with_content(&Revision {
+        index,
+        text,
+        panel,
+        remove_preview: false,
+    });
     method.bot.ask(request).map_err(Failure::naming("INVALID_FIELD", "msg_too_long"))?;
     Ok(())
 }

@@ -20,6 +20,7 @@ use crate::domain::{Index, NodeId};
 use crate::storage::backup::NeededFiles;
 
 mod emoji;
+mod link_pictures;
 mod uploads;
 
 /// How long an upload waits for its message, in milliseconds of log time.

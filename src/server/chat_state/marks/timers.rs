@@ -76,7 +76,7 @@ impl Marks {
             TimerRequest::Cancel { id } => _ = timers.remove(find(&id)?),
             TimerRequest::List => return Ok(false),
         }
-        let bytes = |all: &[Timer]| all.iter().map(|it| it.text.len()).sum::<usize>();
+        let bytes = |all: &[Timer]| all.iter().map(Timer::bytes).sum::<usize>();
         if timers.len() > TIMERS_MAX.max(before.len())
             || bytes(&timers) > TIMER_BYTES_MAX.max(bytes(before))
         {

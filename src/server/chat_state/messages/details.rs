@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
 use crate::domain::content::controls::Panel;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
@@ -68,6 +69,8 @@ pub(crate) struct Details {
     pub(crate) quote: Option<Box<Reference>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) panel: Option<Box<Panel>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<LinkPreview>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) imported: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -78,7 +81,7 @@ pub(crate) struct Details {
     /// For the row of a change, which has nothing else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
-    /// For the row of a change, in place of its cause: it was about a reaction that is erased.
+    /// For the row of a change, in place of its cause: it was about a reaction that is erased, or has removed the preview of a link.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_erased: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -136,6 +139,7 @@ impl Details {
             files: Vec::new(),
             quote: None,
             panel: None,
+            link_preview: None,
             pinned: false,
             grouped: Vec::new(),
             ..self
@@ -167,6 +171,7 @@ impl Details {
             pinned: self.pinned,
             controls: self.panel.iter().flat_map(|panel| &panel.controls).cloned().collect(),
             written_ms: self.written_ms,
+            link_preview: self.link_preview.clone(),
             in_room: self.in_room,
             ..Update::default()
         }

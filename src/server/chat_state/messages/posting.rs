@@ -2,11 +2,12 @@
 
 use super::details::Details;
 use crate::domain::content::controls::Panel;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7, V0_8};
 use crate::server::chat_state::{Effect, MessageEditor};
 
 impl MessageEditor<'_> {
@@ -21,6 +22,9 @@ impl MessageEditor<'_> {
         let entry = shown.as_ref().unwrap_or(entry);
         let detached = self.now.has_rules(V0_7).then(|| Panel::detach(entry)).flatten();
         let (shown, panel) = detached.map(|(chat, panel)| (Entry::from(chat), panel)).unzip();
+        let entry = shown.as_ref().unwrap_or(entry);
+        let detached = self.now.has_rules(V0_8).then(|| LinkPreview::detach(entry)).flatten();
+        let (shown, preview) = detached.map(|(chat, preview)| (Entry::from(chat), preview)).unzip();
         let entry = shown.as_ref().unwrap_or(entry);
         let has_details = self.now.has_rules(V0_3);
         let files =
@@ -37,6 +41,8 @@ impl MessageEditor<'_> {
             files,
             quote,
             panel,
+            link_preview: preview
+                .and_then(|preview| self.files.attach_preview(self.people, (entry, seq), &preview)),
             grouped: self.people.grouped_in(entry),
             ..Details::default()
         };

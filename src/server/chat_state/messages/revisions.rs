@@ -9,7 +9,7 @@ use crate::domain::content::{Cause, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8};
 use crate::server::chat_state::{Change, Decoded, Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
@@ -130,11 +130,14 @@ impl MessageEditor<'_> {
 
     /// Applies the EDIT at `seq`.
     pub(crate) fn edit(&mut self, entry: &Message, edit: Revision, seq: Index, id: &str) -> Noted {
-        let Revision { index, text, panel } = edit;
+        let Revision { index, text, panel, remove_preview } = edit;
         let panel = panel.filter(|_| self.now.has_rules(V0_7));
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
             return Err(Denial::NotSender);
+        }
+        if remove_preview && self.now.has_rules(V0_8) {
+            return Ok(self.remove_preview(&said, details, (index, seq)));
         }
         let old = ChatText::parse(said.content.text());
         let new = ChatText { text: &text, ..old };
@@ -151,6 +154,9 @@ impl MessageEditor<'_> {
             return Ok(false);
         }
         let mut details = Details { edited_ms: Some(self.now.ms), panel, ..details };
+        if details.link_preview.as_ref().is_some_and(|preview| !preview.is_linked_in(&text)) {
+            self.files.remove_preview(&mut details);
+        }
         let former = [self.people.mentioned_in(&said), details.grouped.clone()].concat();
         let of_old_text = self.people.grouped_in(&said);
         let edited = Message { content: content.as_str().into(), ..said };
@@ -162,6 +168,25 @@ impl MessageEditor<'_> {
         self.messages.note_change(&entry.room_id, index, seq, Cause::Edit);
         self.edit_marks().mention_by_edit(&edited, &former, &details);
         Ok(true)
+    }
+
+    /// Removes the card of `said` at `index`, by the entry at `seq`. Returns whether it had one.
+    ///
+    /// The change has no cause: released clients cannot read a new one, and would announce an edit of the text.
+    fn remove_preview(
+        &mut self,
+        said: &Message,
+        mut details: Details,
+        (index, seq): (Index, Index),
+    ) -> bool {
+        if details.link_preview.is_none() {
+            return false;
+        }
+        self.files.remove_preview(&mut details);
+        self.messages.revise(said, &details);
+        let change = Details { is_erased: true, ..Details::default() };
+        self.messages.append_change(&said.room_id, index, seq, &change);
+        true
     }
 
     /// Applies the REACT at `seq`.

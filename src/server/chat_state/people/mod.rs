@@ -76,6 +76,12 @@ impl People {
         self.now = now;
     }
 
+    /// Whether the rules of `version` are in force.
+    #[cfg(feature = "sites")]
+    pub(super) fn has_rules(&self, version: super::upgrade::RulesVersion) -> bool {
+        self.now.has_rules(version)
+    }
+
     /// Forgets the sessions that were silent for too long. Returns the names of guests that are free now.
     pub(super) fn expire_sessions(&mut self) -> Vec<String> {
         self.sessions.forget(self.now.removal_ms())

@@ -30,6 +30,8 @@ pub(crate) struct Team {
     meeting: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     language: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    link_previews: bool,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) commands: BotCommands,
 }
@@ -55,6 +57,11 @@ impl People {
 
     pub(crate) fn set_team_language(&mut self, tag: String) {
         self.team.language = tag;
+    }
+
+    /// Whether an admin has turned previews of links on.
+    pub(crate) fn has_link_previews(&self) -> bool {
+        self.team.link_previews
     }
 
     /// Ends the invitations that `user` has made, unless it could make them now.
@@ -135,6 +142,11 @@ impl PeopleEditor<'_> {
             TeamChange::Language { language } => {
                 self.people.set_team_language(language);
                 "changed the team's language".into()
+            }
+            TeamChange::LinkPreviews { enabled } => {
+                self.people.team.link_previews = enabled;
+                if enabled { "turned previews of links on" } else { "turned previews of links off" }
+                    .into()
             }
             TeamChange::Command { name, command } => {
                 let bot = command.bot.clone();

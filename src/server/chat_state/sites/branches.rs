@@ -163,6 +163,7 @@ impl RowMarks {
                 self.edited_ms = former.max(other.edited_ms);
                 if former < other.edited_ms {
                     self.panel.clone_from(&other.panel);
+                    self.link_preview.take_if(|_| other.link_preview.is_none());
                 }
                 return former < other.edited_ms;
             }
@@ -207,6 +208,16 @@ impl Mirror<'_> {
                     (present, text.filter(|_| is_later)),
                     Details::default(),
                 );
+            }
+            // The other branch may have removed the card.
+            (Body::Changed { cause: None, marks, .. }, Some(said))
+                if marks.link_preview.is_none() =>
+            {
+                let details = self.messages.details(room_id, row.target);
+                let mut present = RowMarks::from(details.expect("it is in the same row"));
+                if present.link_preview.take().is_some() {
+                    self.mirror_change(said, None, (present, None), Details::default());
+                }
             }
             (Body::Deleted, Some(_)) => {
                 self.mirror_deletion(room_id, row.target, &Details::default());

@@ -19,6 +19,7 @@ pub(super) fn emoji_in(subject: &str) -> Option<(&str, FileCopy)> {
     Some((
         name,
         FileCopy {
+            is_of_link: false,
             shared: SharedFile { upload, ..SharedFile::default() },
             hash: hash.parse().ok()?,
         },

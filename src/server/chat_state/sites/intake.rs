@@ -9,12 +9,14 @@ use serde::{Deserialize, Serialize};
 
 use super::directory::Subject;
 use super::outbox::{RemoteRequest, rights_of, session_of};
+use super::references::FileCopy;
 use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::Kind;
 use crate::domain::content::controls::with_panel;
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Decoded, Denial, Effect, ReplicatedStorage};
 
 /// The most epochs of a sender that are remembered for a subject.
@@ -102,6 +104,12 @@ impl ReplicatedStorage {
         if request.panel.is_some() && entry.kind() == Kind::Chat && self.now.has_rules(V0_7) {
             entry.content =
                 with_panel(entry.content.text(), request.panel.as_deref()).as_str().into();
+        }
+        if let Some(preview) = &request.link_preview
+            && entry.kind() == Kind::Chat
+            && self.now.has_rules(V0_8)
+        {
+            entry = FileCopy::renumbered(preview, &request.files).attach(entry);
         }
         let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
         let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject))) {

@@ -211,17 +211,22 @@ impl SiteEntry {
     }
 
     /// Whether the first site resumes after a restore, a [member's leaving may cross a room's closing](leaving), or an account
-    /// arrives that has chosen a language.
+    /// arrives that has chosen a language. The preview of a link needs these rules, too.
     pub(super) fn needs_rules_0_8(&self, sites: &Sites) -> bool {
         match &self.change {
             Change::Turn(Turn::Resume(_)) => {
                 sites.standing == Standing::Restored
                     && *sites.directory.first() == sites.directory.own
             }
-            Change::Request(request) => super::Change::of(&request.entry).makes_private(),
+            Change::Request(request) => {
+                request.link_preview.is_some() || super::Change::of(&request.entry).makes_private()
+            }
+            Change::Row(_, row) => row.has_link_preview(),
+            Change::Adopt(_, stray) => stray.row.has_link_preview(),
             Change::Record(_, record) => record.value.has_fields_0_8(),
             Change::Parcel(parcel) => {
-                parcel.logins.as_ref().is_some_and(|account| !account.language.is_empty())
+                parcel.has_link_preview()
+                    || parcel.logins.as_ref().is_some_and(|account| !account.language.is_empty())
             }
             _ => false,
         }

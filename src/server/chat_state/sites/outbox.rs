@@ -19,6 +19,7 @@ use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::controls::Panel;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::refusal_text::sentence;
@@ -76,6 +77,9 @@ pub(crate) struct RemoteRequest {
     /// The controls of a CHAT, for the same reason, or those of an EDIT.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) panel: Option<Box<Panel>>,
+    /// The card of a CHAT. A home of version 0.7 would pass its tag on to all readers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) link_preview: Option<Box<LinkPreview>>,
 }
 
 impl Outbox {
@@ -156,6 +160,8 @@ impl Stamps<'_> {
             (None, Change::Edit(edit)) => (sent, edit.panel.clone()),
             (None, _) => (sent, None),
         };
+        let (shown, link_preview) = LinkPreview::detach(&sent).unzip();
+        let sent = shown.unwrap_or(sent);
         Ok(RemoteRequest {
             from: self.sites.directory.own.clone(),
             subject: subject.clone(),
@@ -172,6 +178,7 @@ impl Stamps<'_> {
             entry: Message { seq: None, term: None, position: None, ..sent },
             quote,
             panel,
+            link_preview,
         })
     }
 

@@ -18,6 +18,7 @@ use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
@@ -35,6 +36,15 @@ pub(crate) struct Parcel {
     /// Between sites: what the old home keeps of each room. In the next home's log: only where that site would keep something else.
     #[serde(default, skip_serializing_if = "Retentions::is_empty")]
     pub(crate) retentions: Retentions,
+}
+
+impl Parcel {
+    /// Whether one of its timers has a card.
+    pub(super) fn has_link_preview(&self) -> bool {
+        self.marks
+            .iter()
+            .any(|(_, mark)| matches!(mark, Mark::Timer(timer) if timer.link_preview.is_some()))
+    }
 }
 
 /// What an account has noted about a room. Between sites it has stamps in place of indexes.
@@ -263,8 +273,11 @@ impl MarkEditor<'_> {
                 {
                     own.followed.insert(room_id, it);
                 }
-                Mark::Timer(timer) if self.now.has_rules(V0_7) => timers.push(timer),
-                Mark::Timer(timer) => timers.push(Timer { quote: None, ..timer }),
+                Mark::Timer(timer) => timers.push(Timer {
+                    quote: timer.quote.filter(|_| self.now.has_rules(V0_7)),
+                    link_preview: timer.link_preview.filter(|_| self.now.has_rules(V0_8)),
+                    ..timer
+                }),
                 Mark::Saved(index @ 1..) => _ = own.saved.insert(index, room_id),
                 Mark::Thread(root, follows) => _ = own.threads.insert(root, follows),
                 Mark::Inbox(item) if item.index > 0 => own.inbox.push(item),

@@ -10,12 +10,14 @@ use serde::{Deserialize, Serialize};
 use super::Stamp;
 use super::views::Stamps;
 use crate::domain::content::home::{Link, TeamChange};
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::server::chat_state::change::with_index;
 use crate::server::chat_state::files::{Files, KnownFile, Owner, RESERVED_MS, Waiting};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Change, Decoded, Now, People};
 
 const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
@@ -25,9 +27,17 @@ const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
 pub(crate) struct FileCopy {
     pub(crate) shared: SharedFile,
     pub(crate) hash: FileHash,
+    /// Whether it is the picture of a link's preview. That has no name either.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_of_link: bool,
 }
 
 impl FileCopy {
+    /// `preview` with the number that its picture has among `files`.
+    pub(super) fn renumbered(preview: &LinkPreview, files: &[Self]) -> Box<LinkPreview> {
+        preview.with_picture(files.iter().find(|file| file.is_of_link).map(|file| file.shared.file))
+    }
+
     /// Those of `files` that their message lists.
     pub(super) fn named(files: &[Self]) -> impl Iterator<Item = &SharedFile> {
         files.iter().map(|it| &it.shared).filter(|it| !it.upload.name.is_empty())
@@ -80,15 +90,31 @@ impl Files {
     pub(super) fn nameless_copy(&self, file: Index) -> Option<FileCopy> {
         let known = self.file(file)?;
         let upload = Upload { size: known.size, ..Upload::default() };
-        Some(FileCopy { shared: SharedFile { file, upload, media: None }, hash: known.hash? })
+        Some(FileCopy {
+            shared: SharedFile { file, upload, media: None },
+            hash: known.hash?,
+            is_of_link: false,
+        })
     }
 
-    /// The previews of `files`, and then these.
-    pub(super) fn copies_of(&self, files: &[SharedFile]) -> Vec<FileCopy> {
+    /// The `link_picture` of a message, the previews of its `files`, and then these.
+    pub(super) fn copies_of(
+        &self,
+        link_picture: Option<Index>,
+        files: &[SharedFile],
+    ) -> Vec<FileCopy> {
+        let link_picture = link_picture.and_then(|number| self.nameless_copy(number));
         let previews = files.iter().filter_map(|it| self.nameless_copy(it.upload.preview?));
-        previews
+        link_picture
+            .map(|copy| FileCopy { is_of_link: true, ..copy })
+            .into_iter()
+            .chain(previews)
             .chain(files.iter().filter_map(|it| {
-                Some(FileCopy { shared: it.clone(), hash: self.file(it.file)?.hash? })
+                Some(FileCopy {
+                    shared: it.clone(),
+                    hash: self.file(it.file)?.hash?,
+                    is_of_link: false,
+                })
             }))
             .collect()
     }
@@ -99,7 +125,13 @@ impl Files {
             self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
         named
             .extend(new_emoji(entry).and_then(|it| self.upload_of(people, &entry.sender_id, it.1)));
-        self.copies_of(&named.iter().map(|it| it.shared.clone()).collect::<Vec<_>>())
+        let preview = LinkPreview::detach(entry).filter(|_| people.has_rules(V0_8));
+        let picture =
+            preview.and_then(|(_, preview)| self.picture_of(people, &entry.sender_id, &preview));
+        self.copies_of(
+            picture.map(|upload| upload.shared.file),
+            &named.iter().map(|it| it.shared.clone()).collect::<Vec<_>>(),
+        )
     }
 
     /// Lets the uploads that `entry` is to share expire at `until_ms`.
@@ -135,7 +167,7 @@ impl Files {
         now: Now,
         user: String,
         source: String,
-        FileCopy { shared, hash }: FileCopy,
+        FileCopy { shared, hash, .. }: FileCopy,
     ) {
         let (payer, size) = (user.clone(), shared.upload.size);
         let owner = Owner::Waiting(Box::new(Waiting {

@@ -10,6 +10,7 @@ use super::references::FileCopy;
 use super::views::Stamps;
 use super::{Sites, Stamp};
 use crate::domain::content::controls::Panel;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::ids::partners;
@@ -72,11 +73,15 @@ pub(crate) struct RowMarks {
     pub(super) quote: Option<Box<Reference>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) panel: Option<Box<Panel>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) link_preview: Option<Box<LinkPreview>>,
 }
 
 impl From<Details> for RowMarks {
-    fn from(Details { edited_ms, reactions, pinned, grouped, quote, panel, .. }: Details) -> Self {
-        Self { edited_ms, reactions, pinned, grouped, quote, panel }
+    fn from(
+        Details { edited_ms, reactions, pinned, grouped, quote, panel, link_preview, .. }: Details,
+    ) -> Self {
+        Self { edited_ms, reactions, pinned, grouped, quote, panel, link_preview }
     }
 }
 
@@ -91,6 +96,10 @@ impl Row {
         matches!(&self.body, Body::Said { marks, .. } | Body::Changed { marks, .. } if marks.panel.is_some())
     }
 
+    pub(super) fn has_link_preview(&self) -> bool {
+        matches!(&self.body, Body::Said { marks, .. } if marks.link_preview.is_some())
+    }
+
     /// Its text, and its approximate size in bytes.
     pub(crate) fn text(&self) -> (&str, usize) {
         let (text, marks) = match &self.body {
@@ -103,6 +112,7 @@ impl Row {
             text.len()
                 + 32 * marks.grouped.len()
                 + marks.panel.as_deref().map_or(0, Panel::bytes)
+                + marks.link_preview.as_deref().map_or(0, LinkPreview::bytes)
                 + marks.reactions.iter().map(|it| 32 * it.by.len()).sum::<usize>(),
         )
     }
@@ -249,7 +259,10 @@ impl Stamps<'_> {
             details.origin.map_or(own, |Origin { ms, imported, .. }| (ms, imported));
         let (msg, files) = (
             Message { seq: None, term: None, timestamp, ..msg }.into(),
-            self.files.copies_of(&details.files),
+            self.files.copies_of(
+                details.link_preview.as_ref().and_then(|preview| preview.picture),
+                &details.files,
+            ),
         );
         Body::Said { msg, is_imported, marks: details.into(), files }
     }

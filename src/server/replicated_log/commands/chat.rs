@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
 use crate::domain::content::controls::Panel;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
@@ -12,13 +13,13 @@ use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7, V0_8};
 use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
 use crate::server::replicated_log::blocks::STORE_SINCE;
-use crate::server::replicated_log::services::files;
+use crate::server::replicated_log::services::{files, link_previews};
 
 pub(super) const HANDLER: Handler = Handler { append, is_certain: true, tell, ..PLAIN };
 
@@ -97,6 +98,7 @@ impl LogEngine {
             panel.map_err(|reason| invalid(&entry, &reason))?;
             self.must_take_quotations(&entry)?;
         }
+        let content = link_previews::with_usable_card(self, session, &entry, chat.text)?;
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
             let found = self.storage.messages.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
@@ -105,7 +107,7 @@ impl LogEngine {
         if planted::ack_before_commit() {
             self.send_ack(core, conn, &entry, step);
         }
-        entry.content = Content::Text(chat.text.into());
+        entry.content = Content::Text(content);
         self.forward(conn, session, entry, step);
         Ok(())
     }
@@ -165,6 +167,8 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         let detached = Reference::detach(entry);
         let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
         let detached = Panel::detach(shown);
+        let shown = detached.as_ref().map_or(shown, |(shown, _)| shown);
+        let detached = LinkPreview::detach(shown).filter(|_| engine.storage.now.has_rules(V0_8));
         let shown = detached.as_ref().map_or(shown, |(shown, _)| shown);
         frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
     }

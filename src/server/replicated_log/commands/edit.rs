@@ -4,13 +4,15 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 
-use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, must_all_run};
 use crate::domain::content::controls::Revision;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::messages::revisions::target_of;
+use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
 
@@ -26,6 +28,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let Some(panel) = &edit.panel {
         panel.check().map_err(|reason| invalid(request.msg, &reason))?;
         engine.must_take_quotations(request.msg)?;
+    }
+    if edit.remove_preview && !engine.storage.now.has_rules(V0_8) {
+        must_all_run(RULES_0_8_SINCE, &engine.storage, &engine.log, request.msg)?;
     }
     engine.change_message(core, request, edit.index, &edit)
 }

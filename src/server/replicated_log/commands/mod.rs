@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::blocks::STORE_SINCE;
 use super::pipeline::{Answer, Committed};
-use super::services::{certificates, files, mail, push, search};
+use super::services::{certificates, files, link_previews, mail, push, search};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::content::{Release, Role};
@@ -149,6 +149,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Thread => &Handler { request: queries::thread::request, ..PLAIN },
         T::Rooms => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
         T::Inbox => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
+        T::LinkPreview => &Handler { request: link_previews::request, ..PLAIN },
         T::Quotation => &Handler { request: queries::quotation::request, ..PLAIN },
         T::Marked => &Handler { request: queries::home::marked, ..PLAIN },
         T::Home => &Handler { request: queries::home::request, ..PLAIN },

@@ -146,7 +146,12 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if let Change::Team(change) = done.entry.change()
         && done.applied == Effect::Noted
         && (change.is_for_all()
-            || matches!(change, TeamChange::Language { .. } | TeamChange::Command { .. }))
+            || matches!(
+                change,
+                TeamChange::Language { .. }
+                    | TeamChange::LinkPreviews { .. }
+                    | TeamChange::Command { .. }
+            ))
     {
         engine.listeners.ask_all_again(core, Kind::Home, done.step);
     }

@@ -3,7 +3,7 @@
 use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account};
 use crate::domain::content::timer::{Purpose, TimerList, TimerRequest};
 use crate::domain::ids::partner;
-use crate::domain::request_checks::{check_id, parse};
+use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
@@ -12,10 +12,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Request { conn, session, user, msg, step } = request;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let (asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
+    let (mut asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
     asked.fault().map_or(Ok(()), |text| Err(text.invalid(&msg.message_id)))?;
     if asked.is_quoting() {
         engine.must_take_quotations(msg)?;
+    }
+    if let TimerRequest::Set(timer) = &mut asked
+        && let Some(preview) = timer.link_preview.take()
+    {
+        preview.check().map_err(|reason| invalid(msg, &reason))?;
+        timer.link_preview = storage.people.has_link_previews().then(|| preview.with_picture(None));
     }
     let mut entry = request.entry(&asked);
     match asked {
@@ -23,7 +29,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             // Nobody has set the reminder of a refused message, which fires in a moment.
             let timers: Vec<_> =
                 storage.marks.timers(user).iter().filter(|it| it.set_ms > 0).cloned().collect();
-            core.charge_bytes(conn, timers.iter().map(|it| 100 + it.text.len()).sum(), step);
+            core.charge_bytes(conn, timers.iter().map(|timer| 100 + timer.bytes()).sum(), step);
             request.reply(core, &TimerList { timers });
             return Ok(());
         }

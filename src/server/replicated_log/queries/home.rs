@@ -36,6 +36,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             storage.now.has_rules(V0_8).then(|| account.browser_language.clone());
         home.groups = storage.rights().known_groups(user);
         home.meeting = storage.people.meeting().into();
+        let offers_previews = engine.services.link_previews.is_served() && engine.takes_languages();
+        home.link_previews = offers_previews.then(|| storage.people.has_link_previews());
         home.commands.clone_from(storage.people.commands());
         home.commands.retain(|_, command| storage.rights().may_know_user(user, &command.bot));
         core.charge_bytes(conn, home.groups.values().flatten().map(String::len).sum(), step);

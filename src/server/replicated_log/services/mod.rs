@@ -7,6 +7,7 @@ use crate::network::ConnId;
 
 pub(crate) mod certificates;
 pub(crate) mod files;
+pub(crate) mod link_previews;
 pub(crate) mod mail;
 pub(super) mod push;
 pub(crate) mod search;
@@ -17,6 +18,7 @@ pub(crate) mod sign_on;
 pub(crate) struct Services {
     pub(crate) search: search::Searches,
     pub(crate) files: files::LocalFiles,
+    pub(crate) link_previews: link_previews::Previews,
     pub(crate) push: push::PushNotes,
     pub(crate) mail: mail::MailNotes,
     pub(crate) sign_on: sign_on::SignOns,
@@ -29,6 +31,7 @@ impl Services {
     /// `conn` has ended.
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.search.forget(conn);
+        self.link_previews.forget(conn);
         self.sign_on.forget(conn);
         self.sites.forget(conn);
     }

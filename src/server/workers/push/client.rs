@@ -12,10 +12,11 @@ use sha2::{Digest, Sha256};
 use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 
-use super::{Attempt, PushSettings, Pusher, addresses, encryption};
+use super::{Attempt, PushSettings, Pusher, encryption};
 use crate::domain::content::{Notification, Subscription};
 use crate::network::http_client;
 use crate::server::chat_state::push::PushKey;
+use crate::server::workers::addresses;
 use crate::server::workers::carrier::Client;
 
 /// If this variable is 1, the server pushes to loopback and nowhere else. For tests.

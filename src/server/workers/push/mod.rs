@@ -26,7 +26,6 @@ pub(crate) use client::Outcome;
 use client::{LASTS_MS, PushClient, draw_key};
 use schedule::Schedule;
 
-mod addresses;
 mod client;
 mod encryption;
 mod schedule;

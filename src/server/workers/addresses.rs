@@ -1,6 +1,6 @@
-//! Which addresses a server pushes to.
+//! Which addresses a server pushes to, and fetches previews from.
 //!
-//! Any member chooses an endpoint, and must not reach the server's own network with it. The rule is applied to the resolved addresses
+//! Any member chooses an endpoint or a link, and must not reach the server's own network with it. The rule is applied to the resolved addresses
 //! that are then connected to, so a name cannot pass the check and lead elsewhere. A proxy resolves names by itself, so it is used only for
 //! [`OF_BROWSERS`], whose addresses no member controls.
 

@@ -1,0 +1,3 @@
+#![no_main]
+
+roundtable_fuzz::target!(previews);

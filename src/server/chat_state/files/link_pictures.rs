@@ -1,0 +1,46 @@
+//! The picture of a [link's preview](crate::domain::content::link_preview). It belongs to its message like any other file.
+
+use super::{Files, KnownFile, Owner, Waiting};
+use crate::domain::content::link_preview::LinkPreview;
+use crate::domain::{ChatText, Index, Message};
+use crate::server::chat_state::People;
+use crate::server::chat_state::messages::details::Details;
+
+impl Files {
+    /// The upload of `user` that `preview` names as its picture, if a server has it.
+    pub(crate) fn picture_of(
+        &self,
+        people: &People,
+        user: &str,
+        preview: &LinkPreview,
+    ) -> Option<&Waiting> {
+        self.upload_of(people, user, preview.picture?).filter(|upload| !upload.holders.is_empty())
+    }
+
+    /// Gives the CHAT `said` at `seq` the picture of `preview`, and returns the card to store. A card never makes its message fail.
+    pub(crate) fn attach_preview(
+        &mut self,
+        people: &People,
+        (said, seq): (&Message, Index),
+        preview: &LinkPreview,
+    ) -> Option<Box<LinkPreview>> {
+        if !preview.is_linked_in(ChatText::parse(said.content.text()).text) {
+            return None;
+        }
+        let picture =
+            self.picture_of(people, &said.sender_id, preview).map(|upload| upload.shared.file);
+        if let Some(number) = picture {
+            let owner = Owner::Message(said.room_id.clone(), seq);
+            let known = KnownFile::clone(&self.by_number[&number]);
+            self.insert(number, KnownFile { owner, ..known }.into());
+        }
+        Some(preview.with_picture(picture))
+    }
+
+    /// Removes the card from `details`, and its picture from the files.
+    pub(crate) fn remove_preview(&mut self, details: &mut Details) {
+        if let Some(picture) = details.link_preview.take().and_then(|preview| preview.picture) {
+            self.remove(picture);
+        }
+    }
+}
