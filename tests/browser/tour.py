@@ -193,6 +193,7 @@ class Tour:
         self.stop("wrong-password", lambda: self.log_in("anna", LONG), shows="#welcome-error")
         self.stop("first-steps", lambda: self.log_in("anna"), shows="#first-steps")
         self.stop("name-the-team", "#step-name", shows="form[name=team]")
+        self.stop("link-previews", "#step-previews", shows="form[name=link-previews]")
         self.stop("import", "#step-import", ".sheet summary", shows=".sheet .command")
         self.stop("room", "#greeting-close", shows="#talk:has(#greeting[hidden]) .linked .source")
 

@@ -1,5 +1,6 @@
 // What admins manage: people, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
 
+import { previewsForm } from "./admin_previews.js";
 import { askWithProof } from "../account/proof.js";
 import { AdminPage } from "./admin_page.js";
 import { auditView } from "./admin_audit.js";
@@ -152,6 +153,10 @@ export class Administration {
 
   showLinkForMany() {
     this.sheet.show(t("One link for many people"), () => [linkForm(this)], () => this.showInvitation());
+  }
+
+  offerPreviews() {
+    this.sheet.show(t("Previews of links"), () => [previewsForm(true, () => this.sheet.dialog.close())]);
   }
 
   showNaming() {

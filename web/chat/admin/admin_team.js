@@ -2,6 +2,7 @@
 
 import { languageOptions } from "../account/language_choice.js";
 import { chatUrl } from "../model/chat_url.js";
+import { previewsForm } from "./admin_previews.js";
 import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
@@ -55,7 +56,7 @@ function languageForm(tag) {
 
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
-  const { team, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage } = await ask("HOME");
+  const { team, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -72,6 +73,7 @@ export async function teamView(admin) {
     // While an older server is a member, no account has a language, and the team cannot have one.
     ...(ownLanguage === undefined ? [] : [languageForm(teamLanguage)]),
     form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
+    ...(hasPreviews === undefined ? [] : [previewsForm(hasPreviews)]),
     element("h3", {}, t("One invitation link for many")),
     linkForm(admin),
     element("ul", { className: "rows" }, ...rows),

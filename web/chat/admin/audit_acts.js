@@ -97,6 +97,8 @@ const SENTENCES = {
   // The team
   "named the team": (values) => tParts("{{actor}} named the team", values),
   "changed the team's language": (values) => tParts("{{actor}} changed the team’s language", values),
+  "turned previews of links on": (values) => tParts("{{actor}} turned previews of links on", values),
+  "turned previews of links off": (values) => tParts("{{actor}} turned previews of links off", values),
   "added the emoji {emoji}": (values) => tParts("{{actor}} added the emoji {{emoji}}", values),
   "removed the emoji {emoji}": (values) => tParts("{{actor}} removed the emoji {{emoji}}", values),
   "set the members of the group {group} ({number})": (values) => tParts("{{actor}} set the members of the group {{group}} ({{number}})", values),

@@ -29,7 +29,7 @@ function shortName(name) {
 }
 
 /** Frees the quota of a file. If this fails, the file expires after a day. @param {number} file */
-const release = (file) => void ask("CANCEL_UPLOAD", { file }).catch(() => {});
+export const release = (file) => void ask("CANCEL_UPLOAD", { file }).catch(() => {});
 
 /** @param {string} path @param {Blob} blob @param {AbortSignal} signal @param {(part: number) => void} report @returns {Promise<XMLHttpRequest>} */
 function put(path, blob, signal, report) {

@@ -21,6 +21,8 @@ export const reply = (root, text, isInRoom) => tagged(`+draft/reply=${root}${isI
 export const FORWARDED = "(forwarded message)";
 // A message that quotes another one, if there is a `reference`.
 export const withQuote = (reference, text) => (reference ? tagged(`+roundtable/quote=${reference}`, text || FORWARDED) : text);
+// A message with the card of a link, if there is a `preview`. The words of a card must not look like other tags.
+export const withPreview = (preview, text) => (preview ? tagged(`+roundtable/preview=${JSON.stringify(preview).replaceAll(";", "\\u003b").replaceAll("+", "\\u002b")}`, text) : text);
 // Whether a message only passes another one on.
 export const isBareForward = (text) => hasTag(text ?? "", "quote") && wordsOf(text) === FORWARDED;
 // The reference of an unsent message. The servers deliver the tag without it.

@@ -7,6 +7,7 @@ import { MentionField, editable, mentionOf, withNames } from "./mention_field.js
 import { settleNames, userNames } from "./naming.js";
 import { clearWarning, warn } from "../shell/notice.js";
 import { Formatting, tool } from "./formatting.js";
+import { DraftLink } from "./draft_link.js";
 import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
 import { subjectOf, withCopy } from "./quoting.js";
@@ -34,9 +35,10 @@ export class Composer {
   // Whether the last attempt to send has left the text in the field.
   #wasRefused = false;
   #quotation = new DraftQuotation(() => this.#address(""));
+  #link = new DraftLink(() => this.field.focus());
   #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: t("Preview") } });
 
-  // `hooks`: say(text, {uploads, reference}) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
+  // `hooks`: say(text, {uploads, reference, preview}) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
@@ -53,7 +55,7 @@ export class Composer {
     this.#formatting.bar.append(Object.assign(previewButton, { ariaPressed: "false" }));
     form.querySelector(".attach").after(this.#formatting.fold, this.#formatting.bar);
     this.#mentions.node.before(this.#preview);
-    this.uploads.list.before(this.#quotation.node);
+    this.uploads.list.before(this.#quotation.node, this.#link.node);
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#submit();
@@ -90,6 +92,7 @@ export class Composer {
     Object.assign(this, { room: id, user: me });
     this.uploads.open(me, id);
     this.#quotation.open(me, id);
+    this.#link.open(me, id);
     const edit = this.#edits.get(`${me} ${id}`);
     if (edit) this.#show(...edit);
     else this.#showDraft();
@@ -100,6 +103,7 @@ export class Composer {
     if (this.room === "") return false;
     const hasOtherText = !this.#edit && draftOf(this.user, this.room).text !== this.#shown;
     if (hasOtherText) this.#showDraft();
+    this.#link.draw();
     return [hasOtherText, this.#quotation.follow(), this.uploads.follow()].includes(true);
   }
 
@@ -112,6 +116,7 @@ export class Composer {
     Object.assign(this, { room: "", user: "" });
     this.uploads.close();
     this.#quotation.open("", "");
+    this.#link.open("", "");
     this.#show("", null);
   }
 
@@ -183,10 +188,12 @@ export class Composer {
     if (this.#line(() => this.sendLater()) === undefined) return;
     if (this.uploads.present.length > 0) warn(t("A message with files cannot be sent later."));
     else {
-      const draft = JSON.stringify(draftOf(user, room));
-      const isOutdated = () => JSON.stringify(draftOf(user, room)) !== draft;
+      // A card may arrive while the dialog is open.
+      const written = () => JSON.stringify({ ...draftOf(user, room), link: undefined });
+      const draft = written();
+      const isOutdated = () => written() !== draft;
       // The user may type on in the dialog, so a last space or marker stays.
-      editTimer({ room_id: room, text: value, quote: this.#quotation.reference, isOutdated }, () => {
+      editTimer({ room_id: room, text: value, quote: this.#quotation.reference, link_preview: this.#link.preview, isOutdated }, () => {
         if (!isOutdated() && draftOf(user, room).text === value) this.#clear(room);
         this.#draw();
       });
@@ -241,7 +248,7 @@ export class Composer {
       return;
     }
     if (edit) this.#saveEdit(text);
-    else if (this.hooks.say(text, { uploads: files, reference })) this.#clear(room);
+    else if (this.hooks.say(text, { uploads: files, reference, preview: this.#link.preview })) this.#clear(room);
     this.#changed();
   }
 
@@ -266,11 +273,13 @@ export class Composer {
     this.#keep(room, "");
     this.uploads.clear(room);
     this.#quotation.set(room, undefined);
+    this.#link.clear(room);
     if (room === this.room) this.field.value = "";
   }
 
   #changed() {
     this.#draw();
+    if (!this.#edit) this.#link.changed(this.field.value);
     if (!this.#edit) this.#keep(this.room, this.field.value);
   }
 

@@ -13,7 +13,7 @@ import { completeLink, linkIn } from "./jump.js";
 
 /**
  * @typedef {{href: string, id: string, seq: number, stamp?: number, isThread: boolean}} Link
- * @typedef {{text?: string, files?: import("../files/file_view.js").SharedFile[], edited_ms?: number, written_ms?: number}} Details
+ * @typedef {{text?: string, files?: import("../files/file_view.js").SharedFile[], link_preview?: import("./link_card.js").LinkPreview, edited_ms?: number, written_ms?: number}} Details
  * @typedef {{id?: string, question: {message?: number, quoted_by?: number, reference?: string, readers_of?: string}}} Quotation The room and the content of a QUOTATION.
  * @typedef {Link | Quotation} Source
  * @typedef {Details & {state: "shown", id: string, seq: number, sender: string, at?: number, text: string}} Shown
@@ -49,8 +49,8 @@ function keep(entry, chain) {
 }
 
 /** @param {import("./quoted.js").Chat} said @param {Details} [details] @returns {Shown} */
-const shown = ({ room_id: id, seq, sender_id: sender, timestamp: at, content }, { files, edited_ms, written_ms } = {}) =>
-  ({ state: "shown", id, seq, sender, at, text: String(content), files, edited_ms, written_ms });
+const shown = ({ room_id: id, seq, sender_id: sender, timestamp: at, content }, { files, link_preview, edited_ms, written_ms } = {}) =>
+  ({ state: "shown", id, seq, sender, at, text: String(content), files, link_preview, edited_ms, written_ms });
 
 /** @param {Link} link @param {Entry} entry @returns {Promise<Answer>} rejects if the user may not read the message */
 async function askLink({ id, seq: index, stamp }, entry) {
@@ -111,8 +111,8 @@ export function chainOf(source) {
 }
 
 /** @param {number} seq @param {Details} content of an UPDATE, which also precedes the answer that has its message */
-export function noteUpdate(seq, { text, files, edited_ms, written_ms }) {
-  const details = { files, edited_ms, written_ms };
+export function noteUpdate(seq, { text, files, link_preview, edited_ms, written_ms }) {
+  const details = { files, link_preview, edited_ms, written_ms };
   for (const entry of cache.entries.values()) {
     if (entry.seq === seq) entry.details = details;
     if (!entry.chain?.some((linked) => linked.seq === seq)) continue;

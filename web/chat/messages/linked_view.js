@@ -10,6 +10,7 @@ import { element, icon } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { commentOf, hasTag, referenceIn, wordsOf } from "./commands.js";
 import { hashOf } from "./jump.js";
+import { linkCard } from "./link_card.js";
 import { chainOf, linksIn } from "./linked.js";
 import { knowledgeFor, showMessage } from "./words.js";
 
@@ -112,7 +113,7 @@ export class Cards {
   /** @param {Linked[]} chain @param {Link} [link] @returns {HTMLElement} */
   #cardOf([linked, ...deeper], link) {
     if (linked.state !== "shown") return placeholder(linked.state);
-    const { seq, text, files } = linked;
+    const { seq, text, files, link_preview: preview } = linked;
     const key = `${seq} ${link?.href}`;
     if (files && !this.#files.has(key)) this.#files.set(key, filesView(files));
     const words = files || deeper.length > 0 ? commentOf(text, files) : wordsOf(text);
@@ -120,7 +121,7 @@ export class Cards {
     showMessage(body, text, words, chat.session?.name, TEXT_MAX);
     if (words.length > TEXT_MAX) body.append("…");
     const inner = deeper.length > 0 ? this.#cardOf(deeper, link) : "";
-    return element("div", { className: "linked", dir: DIRECTION, role: "blockquote", aria: { label: t("Quotation of {{name}}", { name: nameOf(linked.sender) }) } }, sourceOf(linked, Boolean(link?.isThread)), inner, body, this.#files.get(key) ?? "");
+    return element("div", { className: "linked", dir: DIRECTION, role: "blockquote", aria: { label: t("Quotation of {{name}}", { name: nameOf(linked.sender) }) } }, sourceOf(linked, Boolean(link?.isThread)), inner, body, preview ? linkCard(preview) : "", this.#files.get(key) ?? "");
   }
 
   /** Call it for each frame: photos arrive later. @param {HTMLElement} body */

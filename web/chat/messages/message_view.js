@@ -11,6 +11,7 @@ import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { signOf } from "./icons.js";
 import { withoutStyles } from "../text/irc_styles.js";
+import { linkCard } from "./link_card.js";
 import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
@@ -47,6 +48,7 @@ export class MessageView {
   #cards = new Cards();
   #chips = new Map();
   #controls;
+  #linkCard;
 
   /**
    * @param {object} message as in rooms.js @param {import("../model/rooms.js").Room} room @param {object} hooks see timeline.js
@@ -80,7 +82,10 @@ export class MessageView {
     const written = details?.written_ms;
     if (written && this.#differs("time", written)) this.head.lastElementChild?.replaceWith(element("time", labelsOf(written)));
     this.showBody();
-    if (this.#differs("foot", state, text, details, unread, home.saved.has(seq), details && people.version, details && home.emoji)) this.#showFoot(state, details ?? {}, unread);
+    const preview = text === null ? undefined : details?.link_preview;
+    const mayRemove = preview && isMine && this.hooks.offers?.(message).edit;
+    if (this.#differs("card", JSON.stringify(preview), mayRemove)) this.#showCard(preview, mayRemove);
+    if (this.#differs("foot", this.#linkCard, state, text, details, unread, home.saved.has(seq), details && people.version, details && home.emoji)) this.#showFoot(state, details ?? {}, unread);
   }
 
   /** Whether a card is still missing, and will make the message higher. */
@@ -139,6 +144,12 @@ export class MessageView {
     body.append(body.lastChild?.localName === "pre" ? "" : "… ", more);
   }
 
+  /** @param {import("./link_card.js").LinkPreview | undefined} preview @param {boolean | undefined} mayRemove */
+  #showCard(preview, mayRemove) {
+    if (this.#linkCard?.contains(document.activeElement)) this.node.focus({ preventScroll: true });
+    this.#linkCard = preview && linkCard(preview, { remove: mayRemove ? () => this.hooks.removePreview(this.message) : undefined });
+  }
+
   #showFoot(state, details, unread) {
     const { node, message } = this;
     if (message.isMine) node.dataset.state = state;
@@ -149,6 +160,7 @@ export class MessageView {
     const named = files || message.files;
     this.body.hidden = Boolean(named) && !this.#cards.quotation && lacksComment(message, named);
     const parts = [
+      this.#linkCard,
       files && this.files,
       message.files && this.#uploads(state),
       isThere && details.edited_ms && element("small", { className: "edited", title: fullTime(details.edited_ms) }, t("(edited)")),

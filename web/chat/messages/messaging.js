@@ -5,7 +5,7 @@ import { callIn } from "./calls.js";
 import { remindOf } from "./timers.js";
 import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
-import { actionOf, commentOf, reply, rootOf, withFiles, withQuote, wordsOf } from "./commands.js";
+import { actionOf, commentOf, reply, rootOf, withFiles, withPreview, withQuote, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
 import { warnOfMissed } from "./missed.js";
@@ -19,11 +19,11 @@ import { t } from "../text/language.js";
 
 /**
  * @param {string} room @param {string} text
- * @param {{root?: number, isInRoom?: boolean, uploads?: import("../files/uploads.js").Upload[], reference?: string}} [parts]
- * The root of its thread, whether that reply also goes to the room, its files, and its quotation.
+ * @param {{root?: number, isInRoom?: boolean, uploads?: import("../files/uploads.js").Upload[], reference?: string, preview?: import("./link_card.js").LinkPreview}} [parts]
+ * The root of its thread, whether that reply also goes to the room, its files, its quotation, and the card of its link.
  * @returns {boolean} whether it was accepted
  */
-export function send(room, text, { root, isInRoom, uploads = [], reference } = {}) {
+export function send(room, text, { root, isInRoom, uploads = [], reference, preview } = {}) {
   const { session } = chat;
   if (session.unsent.isFull) {
     warn(t("Too many messages wait for a server. Wait a moment."));
@@ -33,7 +33,7 @@ export function send(room, text, { root, isInRoom, uploads = [], reference } = {
   withEmoji(text).then((words) => {
     if (session !== chat.session) return;
     const said = withQuote(reference, uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words);
-    const whole = root ? reply(root, said, isInRoom) : said;
+    const whole = root ? reply(root, withPreview(preview, said), isInRoom) : withPreview(preview, said);
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
     warnOfMissed(room, wordsOf(words));
@@ -54,6 +54,11 @@ const isWritable = () => people.isTeam && !chat.present.whyNoWriting;
 const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && chat.session.mayDelete(id);
 
 const removeMessage = (room, { id, seq }) => act(chat.session.change("DELETE", room, { target: id, index: seq }));
+
+/** @param {string} room @param {{seq: number, text: string}} message */
+function removePreview(room, { seq, text }) {
+  ask("EDIT", { index: seq, text: wordsOf(text), remove_preview: true }, room).catch(({ reason }) => warn(t("The message was not changed: {{reason}}.", { reason })));
+}
 
 function edit(composer, room, message, text = commentOf(message.text)) {
   composer.edit(text, async (typed) => {
@@ -150,6 +155,7 @@ export function messageHooks(composer, openThread) {
     react: (message, emoji) => toggleReaction(chat.present.id, message, emoji),
     reply: openThread,
     edit: (message) => edit(composer, chat.present.id, message),
+    removePreview: (message) => removePreview(chat.present.id, message),
     copy: ({ seq }) => copyLink(chat.present.id, seq),
     quote: (message) => composer.quote(chat.present, message),
     remove: (message) => removeMessage(chat.present.id, message),

@@ -22,7 +22,7 @@ import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -75,7 +75,7 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped, isOutdated }, done) {
+export function editTimer({ id, at, text: stored, room_id: room, quote, link_preview, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
   // A notice is shown translated, and is stored in English unless the user changes it.
   const shown = noticeOf(asReminder(text)) && !room && !isTyped ? translatedWordsOf(asReminder(text)).replace(/[\u2068\u2069]/g, "") : text;
@@ -95,7 +95,7 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, isTyped,
     if (room && quote && words.value !== value) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
     const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
-    else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, ...wish }, room);
+    else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, link_preview, ...wish }, room);
     sheet.dialog.close();
     done?.();
     const outcome = room

@@ -19,6 +19,8 @@ const fresh = () => ({
   /** For an admin: whether somebody else was invited, and whether history was imported. */
   hasInvited: false,
   hasImported: false,
+  /** Whether previews of links are turned on. Undefined if the servers cannot make them. @type {boolean | undefined} */
+  linkPreviews: undefined,
   /** Changes with each answer. */
   version: 0,
   /** @type {string} */
@@ -54,7 +56,7 @@ async function load() {
   const { team, card, saved, groups = {}, meeting = "" } = answer;
   learnTeam(team);
   if (home.version === 0) home.onFirstAnswer?.(answer);
-  Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true });
+  Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));

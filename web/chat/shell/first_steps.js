@@ -10,6 +10,7 @@ const STEPS = {
   name: { isDone: () => home.team !== "", show: (admin) => admin.showNaming() },
   invite: { isDone: () => home.hasInvited, show: (admin) => admin.showInvitation() },
   import: { isDone: () => home.hasImported, show: (admin) => admin.showSection("import") },
+  previews: { isDone: () => home.linkPreviews === true, show: (admin) => admin.offerPreviews() },
 };
 
 for (const [name, { show }] of Object.entries(STEPS)) {
@@ -20,6 +21,7 @@ for (const [name, { show }] of Object.entries(STEPS)) {
 export function drawFirstSteps() {
   const hasSteps = chat.role === "admin" && home.isKept;
   $("first-steps").hidden = !hasSteps;
+  $("step-previews").hidden = home.linkPreviews === undefined;
   for (const [name, { isDone }] of Object.entries(STEPS)) {
     $(`step-${name}`).classList.toggle("done", isDone());
     write(`step-${name}-state`, isDone() ? `${t("Done:")} ` : "");

@@ -323,7 +323,7 @@ async function lookUp(name) {
 }
 
 // Returns whether the line was accepted.
-function obey(line, { uploads, reference }) {
+function obey(line, { uploads, reference, preview }) {
   const { word, rest } = split(line);
   const { text, to, type, content, wish, user, words, ofBot, wrong = refusalOf(wish) } = parse(line, uploads.length > 0);
   const begun = chat.session.hasMembers && ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
@@ -350,5 +350,5 @@ function obey(line, { uploads, reference }) {
   if (to) talkTo(to);
   if (!text && uploads.length === 0 && !reference) return true;
   toOwnMessage();
-  return send(chat.present.id, text, { uploads, reference });
+  return send(chat.present.id, text, { uploads, reference, preview });
 }
