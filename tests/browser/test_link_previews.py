@@ -1,0 +1,67 @@
+"""A writer sees the card of a link before sending, and readers get it from the chat's own server."""
+
+from tests.browser.test_links import use
+from tests.browser.test_writing import ALL
+from tests.harness.browser import ENTER, PASSWORD, UP, Case
+from tests.harness.linked_site import MARKUP, TITLE, LinkedSite, fetching_from_loopback
+
+LAST = "#messages .message:last-child"
+
+
+class LinkPreviews(Case):
+    def shows_picture(self, within):
+        self.page.until(f"{within} shows a picture", lambda: self.page.js("return document.querySelector(arguments[0])?.naturalWidth === 240", f"{within} .link-card img"))
+
+    def lacks(self, selector):
+        self.page.until(f"{selector} is gone", lambda: not self.page.shows(selector))
+
+    def test_a_card_from_the_first_steps_to_its_removal(self):
+        with fetching_from_loopback():
+            servers = self.cluster(["127.0.0.1"], "--guests", "no")
+        servers.add_user("ann", PASSWORD, "--role", "admin")
+        site = self.closing(LinkedSite())
+        page = self.page = self.browser(servers.url())
+        page.log_in("ann", PASSWORD)
+        page.click("#step-previews")
+        page.wait_for("form[name=link-previews]")
+        page.screenshot("link-previews-offer")
+        page.click("form[name=link-previews] button")
+        page.wait_for("#step-previews.done")
+
+        page.type("#field", f"`{site.url}/latin-1` {servers.url()}#lobby and {site.url}/article.")
+        self.shows_picture("#composer")
+        page.screenshot("link-preview-draft")
+        page.reload()
+        self.shows_picture("#composer")
+        page.type("#field", ENTER)
+        self.shows_picture(LAST)
+        self.assertEqual((page.texts(f"{LAST} .link-card b"), page.shows("#composer .link-card")), ([TITLE], False))
+        self.assertEqual([path for path, _ in site.requests], ["/article", "/picture"])
+
+        use(page, LAST, "quote")
+        self.shows_picture("#composer .linked")
+        page.click("#composer [name=unquote]")
+        page.click(f"{LAST} time")
+        page.click(f"{LAST} .tools .reply")
+        page.type("#thread-composer textarea", f"[a page]({site.url}/markup)")
+        page.wait_for("#thread-composer .link-card b", MARKUP)
+        page.type("#thread-composer textarea", ENTER)
+        page.wait_for("#thread .message ~ .message .link-card b", MARKUP)
+        page.picture("link-preview")
+        page.screenshot("link-preview-thread")
+        page.type("#thread-composer textarea", UP + ALL + "no link" + ENTER)
+        self.lacks("#thread .message ~ .message .link-card")
+
+        page.click(f"{LAST} [name=unpreview]")
+        self.lacks(".link-card")
+        self.assertFalse(page.shows(f"{LAST} .edited"))
+
+        page.type("#field", f"{site.url}/shift-jis")
+        page.click("#composer [name=unpreview]")
+        page.type("#field", " without a card" + ENTER)
+        page.wait_for(f"{LAST}[data-state=safe]", "without a card")
+        page.type("#field", f"{site.url}/stall")
+        page.until("the site is asked", lambda: site.requests[-1][0] == "/stall")
+        page.type("#field", ENTER)
+        page.wait_for(f"{LAST}[data-state=safe]", "/stall")
+        self.assertFalse(page.shows(".link-card"))
