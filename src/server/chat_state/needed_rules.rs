@@ -55,8 +55,11 @@ impl Overview<'_> {
             [V0_4, V0_5, V0_6, V0_7, V0_8].map(|other| version == other);
         let (state, is_site) = (self.0, !self.0.sites.is_empty());
         let is_keyed = is_0_4 && KeyedId::parse(&entry.message_id).is_some();
+        let is_waiting = || entry.duplicate_key().is_some_and(|key| state.sites.is_waiting(key));
         match change {
             _ if (is_0_6 || is_0_8) && is_site && change.makes_private() => true,
+            _ if is_0_8 && state.sites.would_undo(entry, change) => true,
+            C::Room(_) | C::Follow(_) if is_0_8 && is_waiting() => true,
             C::Chat => self.chat_uses(version, entry),
             C::Edit(_) | C::Delete(_) if is_0_7 && is_site => true,
             C::Edit(edit) => {

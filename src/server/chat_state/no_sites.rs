@@ -46,6 +46,10 @@ impl Sites {
         false
     }
 
+    pub(crate) fn would_undo(&self, _: &crate::domain::Message, _: &super::Change) -> bool {
+        false
+    }
+
     pub(crate) fn is_receiving(&self) -> bool {
         false
     }

@@ -27,7 +27,7 @@
 //! * a message that has to [leave earlier ones unread](super::marks::writing)
 //! * the entry that [settles the meaning of old tokens](super::accounts::before_0_6), and a TOPIC with a key
 //! * a file that a repeated [import](super::imports) adds, and the return of a restored first site
-//! * at a site, a room that becomes private
+//! * at a site, a room that becomes private, and a join, an invitation or a repeat while that member's removal is in the outbox
 //! * a [language](super::people::languages) that a person or an admin chooses
 //!
 //! A new chat starts with the newest of these entries that all its founders know. They have the message id [`FOUNDING_ID`].

@@ -8,20 +8,40 @@ use super::withdrawal::Withdrawal;
 use crate::domain::content::{AccountContent, Entrance, Role};
 use crate::domain::ids::partners;
 use crate::domain::raft_content::Erase;
-use crate::domain::{Kind, Message};
+use crate::domain::refusal_text::sentence;
+use crate::domain::{Cause, Kind, Message};
 use crate::server::chat_state::people::accounts::AccountEntry;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6};
-use crate::server::chat_state::{Change, Decoded, Effect, ReplicatedStorage};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6, V0_8};
+use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 
 use super::routing::{ELSEWHERE, Route, is_talk, leaves};
 
+const REMOVAL_WAITS: Denial = Denial::SiteBecause((
+    Cause::SiteUnavailable,
+    sentence!("the site that decides this cannot be reached now; try again later"),
+));
+
 impl ReplicatedStorage {
+    /// Whether a removal in the outbox would undo `entry`, if that were carried out now.
+    pub(super) fn overtakes_removal(&self, entry: &Decoded) -> bool {
+        let is_repeat = |(session, message_id)| self.people.contains(session, message_id);
+        self.now.has_rules(V0_8)
+            && self.sites.would_undo(entry, entry.change())
+            && !entry.duplicate_key().is_some_and(is_repeat)
+    }
+
     /// Applies an entry of this site's own clients or servers.
     pub(super) fn route_own(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
         if let Err(denial) = Router(self).check_moving(entry) {
             return Effect::Refused(denial);
         }
-        let subject = match Router(self).route_of(entry) {
+        let route = Router(self).route_of(entry);
+        if !matches!(&route, Route::Home(subject) if subject.class == Class::Room)
+            && self.overtakes_removal(entry)
+        {
+            return Effect::Refused(REMOVAL_WAITS);
+        }
+        let subject = match route {
             Route::Local => return self.decide_locally(entry, before_ms),
             Route::Refused(denial) => return Effect::Refused(denial),
             Route::OnlyHere(subject) if self.sites.directory.is_foreign(&subject) => {

@@ -112,7 +112,9 @@ impl ReplicatedStorage {
             entry = FileCopy::renumbered(preview, &request.files).attach(entry);
         }
         let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
-        let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject))) {
+        let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject)))
+            || self.overtakes_removal(&entry)
+        {
             Effect::Refused(Denial::Overtaken)
         } else {
             self.decide_for_sender(subject, &entry, written_ms, *is_firm)

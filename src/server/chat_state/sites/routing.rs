@@ -18,7 +18,7 @@ use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
 use crate::server::chat_state::rooms::members::Member;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 use crate::server::chat_state::{Change, Decoded, Denial, Now};
 
 pub(super) const ELSEWHERE: Denial =
@@ -262,9 +262,16 @@ impl Router<'_> {
     }
 
     /// The home of a public room must know when a member with a role leaves it.
-    fn route_of_leaving(self, Message { sender_id: user, room_id, .. }: &Message) -> Route {
+    fn route_of_leaving(self, entry: &Message) -> Route {
+        let (user, room_id, now) = (&entry.sender_id, &entry.room_id, self.0.now);
         let has_role = self.0.rooms.member(user, room_id).unwrap_or_default() != Member::default();
-        if has_role && self.0.now.has_rules(V0_5) { self.to_room(room_id) } else { Route::Local }
+        // The first attempt has already ended the role at this site.
+        let is_repeat = entry.duplicate_key().is_some_and(|key| self.0.sites.is_waiting(key));
+        if has_role && now.has_rules(V0_5) || is_repeat && now.has_rules(V0_8) {
+            self.to_room(room_id)
+        } else {
+            Route::Local
+        }
     }
 
     pub(crate) fn to_room(self, room_id: &str) -> Route {

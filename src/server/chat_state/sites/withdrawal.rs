@@ -4,14 +4,17 @@
 //! allowed, it is *firm*: that site enforces it at once, and again over each record that arrives meanwhile. The home then enforces it even
 //! if the sender has lost the right since. So two moderators who remove each other during a cut are both out.
 //!
+//! A join of a public room, and most invitations to one, bypass the room's queue. A firm removal of that member would undo them later. So
+//! they are [refused](Sites::would_undo) while it waits, like any other change that needs the room's home during a cut.
+//!
 //! A message may reach a person on another way than the outbox. So the record of the sender's site also has the firm entries about
 //! accounts, and no later message overtakes that record.
 
-use super::Stamp;
 use super::directory::{Class, Subject, Value};
 use super::outbox::session_of;
 use super::standing::{Site, Standing};
 use super::views::Publisher;
+use super::{Sites, Stamp};
 use crate::domain::content::{AccessChange, AccountContent, ModeChange, Role, Rule};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::files::RESERVED_MS;
@@ -169,6 +172,22 @@ impl Withdrawal {
         } else {
             effect
         }
+    }
+}
+
+impl Sites {
+    /// Whether `entry` makes somebody a member of a room, from which a firm entry in the outbox removes that person.
+    pub(crate) fn would_undo(&self, entry: &Message, change: &Change) -> bool {
+        let joiner: &str = match change {
+            Change::Follow(follow) if !follow.remove => &entry.sender_id,
+            Change::Invite(invite) if !invite.remove => &invite.user,
+            _ => return false,
+        };
+        let room = Class::Room.of(&entry.room_id);
+        let firm = self.outbox.firm.keys().filter_map(|number| self.outbox.get(&room, *number));
+        firm.filter_map(Withdrawal::of).any(|withdrawal| {
+            matches!(withdrawal, Withdrawal::Member(user, MemberChange::End) if user == joiner)
+        })
     }
 }
 

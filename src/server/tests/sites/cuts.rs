@@ -41,6 +41,50 @@ fn a_withdrawal_holds_at_once_where_it_is_ordered_and_wins_at_the_home() {
 }
 
 #[test]
+fn a_join_is_refused_while_a_removal_that_would_undo_it_waits() {
+    for is_kicked in [false, true] {
+        let mut world = World::team(1, 0);
+        world.add(1, "dan", "admin");
+        world.agree();
+        world.done("ann", "CREATE", "board", json!({"members": []}));
+        world.done("ann", "ROOM", "board", json!({"private": false}));
+        world.agree();
+        for name in ["ann", "bob", "dan"] {
+            world.enter(name, "board");
+            world.done(name, "FOLLOW", "board", json!({}));
+        }
+        world.agree();
+        world.done("ann", "MODE", "board", json!({"change": {"moderator": "bob"}}));
+        world.agree();
+        world.cut_off(1);
+        world.advance(12_000);
+        if is_kicked {
+            world.person("dan").send("KICK", "board", json!({"user": "bob"}));
+        } else {
+            world.person("bob").send("ROOM", "board", json!({"leave": true}));
+        }
+        world.advance(1000);
+        world.enter("bob", "board");
+        for (name, kind, content) in [
+            ("bob", "FOLLOW", json!({})),
+            ("cem", "FOLLOW", json!({})),
+            ("dan", "INVITE", json!({"user": "bob"})),
+        ] {
+            world.enter(name, "board");
+            let id = world.person(name).send(kind, "board", content);
+            let answer = world.answer(name, &id);
+            assert_eq!(answer["content"]["cause"] == "site_unavailable", name != "cem", "{answer}");
+        }
+        world.cuts.clear();
+        world.until("the home has it", |world| world.state(1).sites.outbox().queues.is_empty());
+        world.enter("bob", "board");
+        world.done("bob", "FOLLOW", "board", json!({}));
+        world.agree();
+        assert!((0..3).all(|site| world.state(site).rooms.member("bob", "board").is_some()));
+    }
+}
+
+#[test]
 fn messages_go_around_a_broken_line_and_its_site_is_not_lost() {
     let mut world = World::team(1, 0);
     world.cuts.extend([(0, 1), (1, 0)]);
