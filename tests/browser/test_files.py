@@ -80,6 +80,16 @@ class Transfers(FilesCase):
             _, headers, body = team.http(server, "GET", alice.path(team.share(alice, data, name)))
             told = [headers[it] for it in ("Content-Type", "Content-Disposition", "X-Content-Type-Options")]
             self.assertEqual([*told, body], ["application/octet-stream", f"attachment; filename*=UTF-8''{name}", "nosniff", data])
+        pdf, disguised = (alice.path(team.share(alice, data, "a.pdf")) for data in (b"%PDF-1.4\n", b"<html>%PDF-1.4"))
+        for asked, wanted in [
+            (f"{pdf}?view=pdf", ["application/pdf", "inline"]),
+            (pdf, ["application/octet-stream", "attachment"]),
+            (f"{disguised}?view=pdf", ["application/octet-stream", "attachment"]),
+        ]:
+            headers = team.http(server, "GET", asked).headers
+            self.assertEqual([headers["Content-Type"], headers["Content-Disposition"].split(";")[0]], wanted)
+            self.assertRegex(headers["Content-Security-Policy"], "^default-src 'none';.* sandbox$")
+            self.assertEqual(headers["X-Content-Type-Options"], "nosniff")
 
     def check_rights(self, team: Team, alice: Sharer) -> None:
         def access(change: str | dict[str, str]) -> None:

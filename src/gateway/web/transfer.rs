@@ -1,7 +1,10 @@
 //! `PUT` and `GET` of the [files](crate::domain::ticket) that users share.
 //!
 //! A file is a stranger's data. So only a picture of a known type is shown, and all else is a download. A recording has its media type,
-//! which the page's players need. The path is the only proof, and no cookie counts. So the pages of the other servers may use it.
+//! which the page's players need. With the query `view=pdf`, a PDF is shown, too: its media type and `nosniff` leave it to the browser's
+//! viewer, and the policy gives it no origin and no scripts.
+//!
+//! The path is the only proof, and no cookie counts. So the pages of the other servers may use it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -15,6 +18,11 @@ use super::response::Response;
 use crate::domain::content::{FileHash, media_of};
 use crate::network::TCPConnection;
 use crate::network::transfer;
+
+const POLICY: &str = "default-src 'none'; sandbox";
+/// Some browsers embed their viewer in a small page of their own, to which they apply the policy.
+const PDF_POLICY: &str =
+    "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; sandbox";
 
 /// The status and the text of an error.
 pub(crate) type Refused = (u16, String);
@@ -79,8 +87,9 @@ pub(in crate::gateway) fn send(
     let Download { mut file, hash, name } = download;
     let (size, tag, mut first) = (file.metadata()?.len(), format!("\"{hash}\""), [0; 12]);
     let first = file.read_at(&mut first, 0).map(|count| &first[..count])?;
-    let picture = media_of(first);
-    let media = picture.or_else(|| recording_of(first));
+    let is_pdf = head.query == "view=pdf" && first.starts_with(b"%PDF-");
+    let viewed = media_of(first).or(is_pdf.then_some("application/pdf"));
+    let media = viewed.or_else(|| recording_of(first));
     let asked =
         head.range.as_deref().filter(|_| head.if_range.as_ref().is_none_or(|known| *known == tag));
     let (status, range) = match asked.and_then(|text| range_of(text, size)) {
@@ -89,11 +98,11 @@ pub(in crate::gateway) fn send(
         Some(range) if range.is_empty() => (416, 0..0),
         Some(range) => (206, range),
     };
-    let shown = if picture.is_some() { "inline" } else { "attachment" };
+    let shown = if viewed.is_some() { "inline" } else { "attachment" };
     let mut response =
         Response::new(status, media.unwrap_or("application/octet-stream"), Vec::new())
             .with_header("Content-Disposition", &format!("{shown}; filename*=UTF-8''{name}"))
-            .with_header("Content-Security-Policy", "default-src 'none'; sandbox")
+            .with_header("Content-Security-Policy", if is_pdf { PDF_POLICY } else { POLICY })
             .with_header("Cache-Control", "private")
             .with_header("Accept-Ranges", "bytes")
             .with_header("ETag", &tag);
