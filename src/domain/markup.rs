@@ -9,6 +9,8 @@
 
 mod atoms;
 mod marks;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod plain;
 
 #[cfg(feature = "web")]
 pub(crate) use atoms::atoms;

@@ -245,6 +245,11 @@ pub fn markdown(data: &[u8]) {
     crate::cli::archive::prose::check(&String::from_utf8_lossy(data));
     crate::cli::typed_line::check(&String::from_utf8_lossy(data));
     crate::cli::markdown::check(&String::from_utf8_lossy(data));
+    #[cfg(feature = "replicated-log")]
+    {
+        use crate::domain::markup::plain::{Nobody, plain};
+        plain(&String::from_utf8_lossy(data), &Nobody);
+    }
 }
 
 /// Reads a text for its mentions, as a header Range, as the path of a file, and as its name.

@@ -187,18 +187,10 @@ pub(crate) struct QuotedMessage {
 impl Quotation {
     /// One line, such as `Anna Berg: May I pay invoice 20?`. `None` if nothing is quoted.
     pub(crate) fn summary(&self) -> Option<String> {
-        self.summary_with(
-            "a message that you cannot read",
-            "a message that was deleted, or is no longer stored",
-        )
-    }
-
-    /// The same with other words for a message that is `hidden` or `gone`.
-    pub(crate) fn summary_with(&self, hidden: &str, gone: &str) -> Option<String> {
         let parts = self.quoted.iter().map(|quoted| match quoted {
             Quoted::Shown { author, excerpt, .. } => format!("{author}: {excerpt}"),
-            Quoted::Hidden => hidden.into(),
-            Quoted::Gone => gone.into(),
+            Quoted::Hidden => "a message that you cannot read".into(),
+            Quoted::Gone => "a message that was deleted, or is no longer stored".into(),
         });
         parts.reduce(|outer, inner| format!("{outer} ↳ {inner}"))
     }

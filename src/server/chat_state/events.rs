@@ -12,7 +12,6 @@ use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, each_mention, names_in};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{ChatText, Content, Index, Kind, Message};
-use crate::system::languages::Language;
 
 /// The most entries that are read for one page, and the most bytes of text. Others wait while a page is made.
 const PAGE_ENTRIES: usize = 100;
@@ -159,7 +158,7 @@ impl<'a> Overview<'a> {
             mentions,
             groups,
             display_names: display_names.into_inner(),
-            quotation: Quotations(self.0).summary_for(reader, said, &Language::english())?,
+            quotation: Quotations(self.0).seen_by(reader, said)?.summary(),
             source: stored.panel.and_then(|panel| panel.source),
         };
         Ok(Update { context: Some(context.into()), ..details })

@@ -15,6 +15,7 @@ use crate::domain::content::login::Passwords;
 use crate::domain::{Index, Message, TokenId};
 
 mod news;
+mod wording;
 
 /// The most subscriptions of an account.
 pub(super) const SUBSCRIPTIONS_MAX: usize = 20;

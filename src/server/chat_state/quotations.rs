@@ -9,7 +9,6 @@ use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::visible::visible;
 use crate::domain::{Index, Kind, Message};
-use crate::system::languages::Language;
 
 /// The most messages of an answer, each quoted by the one before.
 pub(crate) const DEPTH_MAX: usize = 3;
@@ -134,23 +133,15 @@ impl Quotations<'_> {
         })
     }
 
-    /// What `said` quotes, as one line for the account `user`.
-    pub(super) fn summary_for(
-        self,
-        user: &str,
-        said: &Message,
-        language: &Language,
-    ) -> Read<Option<String>> {
+    /// What `said` quotes, as far as the account `user` may read it.
+    pub(super) fn seen_by(self, user: &str, said: &Message) -> Read<Quotation> {
         let readable_after = |room_id: &str| match self.0.people.account(user) {
             Some(account) if self.0.rights().sees_quotations_of(user, room_id) => {
                 partners(room_id).map_or(0, |_| account.since)
             }
             _ => Index::MAX,
         };
-        Ok(self.resolve(self.stored_with(said)?, readable_after)?.summary_with(
-            &language.translate("a message that you cannot read", &[]),
-            &language.translate("a message that was deleted, or is no longer stored", &[]),
-        ))
+        self.resolve(self.stored_with(said)?, readable_after)
     }
 
     /// Whether some readers of the room or conversation `target` cannot see a quotation from `source`.

@@ -9,7 +9,6 @@ use crate::domain::ids::partner;
 use crate::domain::visible::visible;
 use crate::domain::{Key, Message};
 use crate::server::chat_state::Overview;
-use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::Read;
 use crate::system::languages::{Language, Values};
 
@@ -160,8 +159,8 @@ impl Overview<'_> {
     }
 
     fn quote(self, user: &str, msg: &Message, url: &str, language: &Language) -> Read<String> {
-        let mut told = self.notification(msg, msg.seq.unwrap_or_default(), true);
-        told.translate(language);
+        let (told, quoted) =
+            self.notification_for(user, (msg, msg.seq.unwrap_or_default()), true, language)?;
         let title = if told.title.is_empty() { &told.room_id } else { &told.title };
         let (room, sender) = (format!("#{}", one_line(title)), one_line(&told.by));
         let values = [("room", &*room), ("sender", &*sender)];
@@ -173,7 +172,7 @@ impl Overview<'_> {
             language.translate("In {{room}}, {{sender}} wrote:", &values)
         };
         let mut quote = directed(language, heading) + "\n";
-        if let Some(quoted) = Quotations(self.0).summary_for(user, msg, language)? {
+        if let Some(quoted) = quoted {
             _ = writeln!(quote, "> > {}", one_line(&quoted));
         }
         let text =

@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use super::wording::Wording;
 use super::{Pushes, Subscribed};
-use crate::domain::content::quotation::{FORWARDED, is_bare_forward};
+use crate::domain::content::quotation::is_bare_forward;
 use crate::domain::content::{Notification, Notify, Reason};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
@@ -25,7 +26,7 @@ const NAME_BYTES_MAX: usize = 100;
 /// The most replies that are skipped to find the last message of a room, because the node is locked meanwhile.
 const SKIPPED_MAX: usize = 100;
 
-fn beginning_of(text: &str) -> String {
+pub(super) fn beginning_of(text: &str) -> String {
     let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
     shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
     shown
@@ -40,23 +41,6 @@ fn heading_of(told: &Notification, language: &Language) -> String {
         format!("#{}", short(if told.title.is_empty() { &told.room_id } else { &told.title }));
     let sender = isolated(&short(&told.by));
     language.translate("{{sender}} in {{room}}", &[("sender", &sender), ("room", &room)])
-}
-
-impl Notification {
-    /// Adds the heading, and translates the text if it is one that clients write in English for their users.
-    pub(crate) fn translate(&mut self, language: &Language) {
-        if !self.is_private {
-            self.heading = heading_of(self, language);
-        }
-        let call = self.text.strip_prefix("Join the call: ");
-        if let Some(link) = call.filter(|link| link.starts_with("http") && !link.contains(' ')) {
-            // A mail program would take the marks of direction for a part of the link.
-            let text = language.translate("Join the call: {{link}}", &[("link", link)]);
-            self.text = text.replace(&isolated(link), link);
-        } else if self.text == FORWARDED {
-            self.text = language.translate("(forwarded message)", &[]);
-        }
-    }
 }
 
 impl<'a> Overview<'a> {
@@ -94,16 +78,10 @@ impl<'a> Overview<'a> {
                 && let Some(msg) = self.0.messages.message(room_id, index)?
                 && msg.timestamp >= Some(oldest_ms)
             {
-                let language = self.0.people.language_for(user);
-                let mut told = self.notification(&msg, index, personal.contains_key(room_id));
-                told.translate(&language);
-                if is_bare_forward(msg.content.text())
-                    && let Some(quoted) = Quotations(self.0).summary_for(user, &msg, &language)?
-                {
-                    told.text = beginning_of(
-                        &language.translate("Forwarded: {{quotation}}", &[("quotation", &quoted)]),
-                    );
-                }
+                let (language, is_personal) =
+                    (self.0.people.language_for(user), personal.contains_key(room_id));
+                let (told, _) =
+                    self.notification_for(user, (&msg, index), is_personal, &language)?;
                 return Ok(Some(told));
             }
         }
@@ -166,6 +144,33 @@ impl<'a> Overview<'a> {
         Ok(None)
     }
 
+    /// The [notification](Self::notification) as `user` reads it, and what `msg` quotes beside its own text.
+    pub(crate) fn notification_for(
+        self,
+        user: &str,
+        (msg, index): (&Message, Index),
+        is_personal: bool,
+        language: &Language,
+    ) -> Read<(Notification, Option<String>)> {
+        let (content, wording) = (msg.content.text(), Wording { people: &self.0.people, language });
+        let mut quoted = wording.summary_of(&Quotations(self.0).seen_by(user, msg)?.quoted);
+        let text = match quoted.take_if(|_| is_bare_forward(content)) {
+            Some(quoted) => {
+                language.translate("Forwarded: {{quotation}}", &[("quotation", &quoted)])
+            }
+            None => wording.text_of(content),
+        };
+        let mut told = Notification {
+            text: beginning_of(&text),
+            ..self.notification(msg, index, is_personal)
+        };
+        if !told.is_private {
+            told.heading = heading_of(&told, language);
+        }
+        Ok((told, quoted))
+    }
+
+    /// Who has written `msg` where, and the beginning of its text as it is stored.
     pub(crate) fn notification(
         self,
         msg: &Message,

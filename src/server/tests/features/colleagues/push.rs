@@ -109,6 +109,51 @@ fn a_forward_is_pushed_with_its_original_only_to_those_who_may_read_that() {
 }
 
 #[test]
+fn a_push_has_no_markup_and_is_in_the_language_of_its_reader() {
+    let mut team = Team::with_key();
+    let [alice, bob, carol] = team.users.clone();
+    team.done(&carol, "PERSON", "", json!({"display_name": "Carol Ott"}));
+    team.done(&bob, "PROFILE", "", json!({"language": "de"}));
+    team.done(&bob, "PUSH", "", subscription("bob"));
+    let index = team.say(&alice, "lobby", "**ask** @carol");
+    let answer = team.done(&alice, "QUOTATION", "lobby", json!({"message": index}));
+    assert_eq!(answer["quoted"][0]["excerpt"], "**ask** @carol", "programs get the stored text");
+    let tagged = |tag: &str, text: &str| format!("\u{1}TAGS +roundtable/{tag}\u{1}{text}");
+    let forward =
+        tagged(&format!("quote={}", answer["reference"].as_str().unwrap()), "(forwarded message)");
+    let reminder = |text| tagged("reminder", text);
+    for (text, told) in [
+        ("@carol has [the list](https://a.example)".into(), "@Carol Ott has the list"),
+        (forward, "Weitergeleitet: alice: ask @Carol Ott"),
+        (
+            "> Carol Ott wrote:\n> *hi*\n> Kafka wrote:".into(),
+            "> Carol Ott schrieb:\n> hi\n> Kafka wrote:",
+        ),
+        ("Join the call: https://a.example/1".into(), "Am Anruf teilnehmen: https://a.example/1"),
+        ("The message from Carol Ott".into(), "The message from Carol Ott"),
+        (
+            reminder("The message from Carol Ott: https://a.example"),
+            "Die Nachricht von Carol Ott: https://a.example",
+        ),
+        (
+            reminder(
+                "Not sent to #a: b: this room is archived; a moderator or an admin can restore it.\n\nhi",
+            ),
+            "Nicht an #a: b gesendet: Dieser Raum ist archiviert. Ein Moderator oder ein Admin kann ihn wieder öffnen.\n\nhi",
+        ),
+        (
+            reminder(
+                "Your scheduled message was sent to #a, but:\n- @carol is not notified: not in the room",
+            ),
+            "Deine geplante Nachricht wurde an #a gesendet, aber:\n• @Carol Ott wird nicht benachrichtigt: nicht im Raum.",
+        ),
+    ] {
+        team.say(&alice, "alice+bob", &text);
+        assert_eq!(team.owed(), [told]);
+    }
+}
+
+#[test]
 fn a_device_is_owed_the_last_unread_message_of_each_room_that_its_account_wants_and_may_read() {
     let mut team = Team::with_key();
     let [alice, bob, _] = team.users.clone();

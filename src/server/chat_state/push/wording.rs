@@ -1,0 +1,179 @@
+//! The text of a message in a push or a mail: without markup, with display names, and in the reader's language.
+//!
+//! Pages and servers store some notices in English. `web/chat/messages/notices.js` translates the same ones for the page.
+
+use crate::domain::content::quotation::{FORWARDED, Quoted};
+use crate::domain::formatting::unformatted;
+use crate::domain::markup::plain::{Names, plain};
+use crate::domain::mentions::exact::{END, SPACE};
+use crate::domain::{ChatText, TextKind};
+use crate::server::chat_state::People;
+use crate::system::languages::{Language, isolated};
+
+/// Only this many bytes of a text are converted, because the node is locked meanwhile.
+const READ_BYTES_MAX: usize = 4096;
+
+impl Names for People {
+    fn of_user(&self, user: &str) -> Option<&str> {
+        let (name, account) = self.accounts().get_key_value(user)?;
+        Some(if account.display_name.is_empty() { name } else { &account.display_name })
+    }
+
+    fn shown_at(&self, text: &str) -> Option<usize> {
+        People::shown_at(self, text).map(|(name, _)| name.len())
+    }
+}
+
+/// Words messages for one reader.
+#[derive(Clone, Copy)]
+pub(crate) struct Wording<'a> {
+    pub(crate) people: &'a People,
+    pub(crate) language: &'a Language,
+}
+
+impl Wording<'_> {
+    /// The beginning of the CHAT with this `content`.
+    pub(crate) fn text_of(self, content: &str) -> String {
+        let (said, language) = (ChatText::parse(content), self.language);
+        let text = &said.text[..said.text.floor_char_boundary(READ_BYTES_MAX)];
+        let words = plain(&unformatted(text), self.people).replace(END, "").replace(SPACE, " ");
+        let tag = |names: &[&str]| said.client_tags().find(|(name, _)| names.contains(name));
+        if said.kind == TextKind::Topic && words.is_empty() {
+            language.translate("removed the topic", &[])
+        } else if said.kind == TextKind::Topic {
+            language.translate("set the topic: {{topic}}", &[("topic", &words)])
+        } else if text.is_empty() && said.kind != TextKind::Action && !said.tags.is_empty() {
+            match tag(&["+draft/react", "+react"]) {
+                Some((_, emoji)) => language.translate("reacted: {{emoji}}", &[("emoji", emoji)]),
+                None => language.translate("sent something that only some IRC clients show", &[]),
+            }
+        } else if text == FORWARDED {
+            language.translate("(forwarded message)", &[])
+        } else {
+            let reminder = tag(&[ChatText::REMINDER]).and_then(|_| self.reminder(&words));
+            reminder.or_else(|| self.call(&words)).unwrap_or_else(|| self.with_authors(&words))
+        }
+    }
+
+    /// One line for the messages that a message quotes, each quoted by the one before.
+    pub(crate) fn summary_of(self, quoted: &[Quoted]) -> Option<String> {
+        let parts = quoted.iter().map(|quoted| match quoted {
+            Quoted::Shown { author, message, .. } => {
+                let text = super::news::beginning_of(&self.text_of(&message.content));
+                format!("{author}: {}", Vec::from_iter(text.split_whitespace()).join(" "))
+            }
+            Quoted::Hidden => self.language.translate("a message that you cannot read", &[]),
+            Quoted::Gone => {
+                self.language.translate("a message that was deleted, or is no longer stored", &[])
+            }
+        });
+        parts.reduce(|outer, inner| format!("{outer} ↳ {inner}"))
+    }
+
+    fn call(self, words: &str) -> Option<String> {
+        let link = words.strip_prefix("Join the call: ").filter(|link| is_link(link))?;
+        Some(bare(link, self.language.translate("Join the call: {{link}}", &[("link", link)])))
+    }
+
+    /// `words` with the first line of each forwarded copy translated.
+    fn with_authors(self, words: &str) -> String {
+        let lines = words.split('\n').map(|line| {
+            let said = line.trim_start_matches(['>', ' ']);
+            let quotes = &line[..line.len() - said.len()];
+            match said.strip_suffix(" wrote:") {
+                Some(name) if quotes.contains('>') && self.is_person(name) => {
+                    quotes.to_string()
+                        + &self.language.translate("{{name}} wrote:", &[("name", name)])
+                }
+                _ => line.into(),
+            }
+        });
+        Vec::from_iter(lines).join("\n")
+    }
+
+    /// Whether the page calls somebody `name`. To a display name that several people have, it adds the user name.
+    fn is_person(self, name: &str) -> bool {
+        let name = name.rsplit_once(" (@").map_or(name, |(shown, _)| shown);
+        self.people.has_account(name) || Names::shown_at(self.people, name) == Some(name.len())
+    }
+
+    /// The translation of a reminder whose text the page or a server has written.
+    fn reminder(self, words: &str) -> Option<String> {
+        let language = self.language;
+        if let Some(rest) = words.strip_prefix("The message from ") {
+            let with_link = rest.rsplit_once(": ").filter(|(_, link)| is_link(link));
+            let Some((name, link)) = with_link.filter(|(name, _)| self.is_person(name)) else {
+                let sentence = language.translate("The message from {{name}}", &[("name", rest)]);
+                return self.is_person(rest).then_some(sentence);
+            };
+            let values = [("name", name), ("link", link)];
+            return Some(bare(
+                link,
+                language.translate("The message from {{name}}: {{link}}", &values),
+            ));
+        }
+        if let Some(rest) = words.strip_prefix("Not sent to ") {
+            let (head, unsent) = rest.split_once(".\n\n")?;
+            return Some(format!("{}\n\n{unsent}", self.not_sent(head)?));
+        }
+        let rest = words.strip_prefix("Your scheduled message was sent to ")?;
+        let (room, missed) = rest.split_once(", but:\n")?;
+        let head = language
+            .translate("Your scheduled message was sent to {{room}}, but:", &[("room", room)]);
+        let lines = missed.lines().map(|line| self.missed(line.strip_prefix("• ")?));
+        Some([vec![head], lines.collect::<Option<_>>()?].concat().join("\n• "))
+    }
+
+    /// The first sentence of a timer that was given back. `head` has its room and its reason.
+    fn not_sent(self, head: &str) -> Option<String> {
+        let language = self.language;
+        // The title of the room may have a colon, too.
+        head.match_indices(": ").find_map(|(at, _)| {
+            Some(match (&head[..at], &head[at + 2..]) {
+                ("a former colleague", "the account was removed") => language
+                    .translate("Not sent to a former colleague: the account was removed.", &[]),
+                (room, "it was not imported") => language
+                    .translate("Not sent to {{room}}: it was not imported.", &[("room", room)]),
+                (room, reason) => {
+                    let reason = language.translation_of(reason)?;
+                    language.translate(
+                        "Not sent to {{room}}: {{reason}}.",
+                        &[("room", room), ("reason", reason)],
+                    )
+                }
+            })
+        })
+    }
+
+    /// The translation of a [`Missed`](crate::domain::content::reach::Missed).
+    fn missed(self, line: &str) -> Option<String> {
+        let ((subject, cause), language) = (line.rsplit_once(": ")?, self.language);
+        if let Some(mention) = subject.strip_suffix(" notifies nobody") {
+            let names = cause.strip_prefix("choose ").map(|names| names.replace(" or @", " / @"));
+            let values = [("mention", mention), ("names", names.as_deref().unwrap_or_default())];
+            return Some(if names.is_some() {
+                language.translate("{{mention}} notifies nobody: choose {{names}}.", &values)
+            } else {
+                language.translate("{{mention}} notifies nobody: you are its only member.", &values)
+            });
+        }
+        let alone = subject.strip_suffix(" is not notified").map(|mention| (mention, ""));
+        let (mention, names) = alone.or_else(|| subject.split_once(" does not notify "))?;
+        let names = names.split(", ").map(|user| self.people.of_user(user).unwrap_or(user));
+        let names = Vec::from_iter(names).join(", ");
+        // The page has these six sentences.
+        let subject = if alone.is_some() { "is not notified" } else { "does not notify {{names}}" };
+        let sentence =
+            language.translation_of(&["{{mention}} ", subject, ": ", cause, "."].concat())?;
+        Some(language.fill(sentence, &[("mention", mention), ("names", &names)]))
+    }
+}
+
+fn is_link(text: &str) -> bool {
+    text.starts_with("http") && !text.contains(char::is_whitespace)
+}
+
+/// `sentence` without the marks of direction around `link`, which a mail program would take for a part of the link.
+fn bare(link: &str, sentence: String) -> String {
+    sentence.replace(&isolated(link), link)
+}
