@@ -51,7 +51,6 @@ fn a_join_is_refused_while_a_removal_that_would_undo_it_waits() {
         world.agree();
         for name in ["ann", "bob", "dan"] {
             world.enter(name, "board");
-            world.done(name, "FOLLOW", "board", json!({}));
         }
         world.agree();
         world.done("ann", "MODE", "board", json!({"change": {"moderator": "bob"}}));
@@ -64,13 +63,12 @@ fn a_join_is_refused_while_a_removal_that_would_undo_it_waits() {
             world.person("bob").send("ROOM", "board", json!({"leave": true}));
         }
         world.advance(1000);
-        world.enter("bob", "board");
         for (name, kind, content) in [
             ("bob", "FOLLOW", json!({})),
             ("cem", "FOLLOW", json!({})),
             ("dan", "INVITE", json!({"user": "bob"})),
         ] {
-            world.enter(name, "board");
+            world.done(name, "JOIN_ROOM", "board", json!({"after": 0}));
             let id = world.person(name).send(kind, "board", content);
             let answer = world.answer(name, &id);
             assert_eq!(answer["content"]["cause"] == "site_unavailable", name != "cem", "{answer}");
@@ -78,7 +76,6 @@ fn a_join_is_refused_while_a_removal_that_would_undo_it_waits() {
         world.cuts.clear();
         world.until("the home has it", |world| world.state(1).sites.outbox().queues.is_empty());
         world.enter("bob", "board");
-        world.done("bob", "FOLLOW", "board", json!({}));
         world.agree();
         assert!((0..3).all(|site| world.state(site).rooms.member("bob", "board").is_some()));
     }
