@@ -6,28 +6,124 @@ use crate::domain::NodeId;
 use crate::domain::content::sites::{LinkState, LinkStatus, SitesStatus, Standing};
 use crate::domain::content::{ClusterStatus, Limit, Liveness};
 
+#[cfg(test)]
+mod reference;
+
+/// Each limit in a status: its name, what it counts, its maximum, and the events that are counted as refusals.
+const LIMITS: [(&str, [&str; 3]); 11] = [
+    ("accounts", ["Accounts of the chat.", "The setting --accounts-max.", "Always 0."]),
+    (
+        "buffer_bytes",
+        [
+            "Unread and partly received data of all clients.",
+            "The setting --buffer-bytes-max.",
+            "Clients that were disconnected because the buffers were full.",
+        ],
+    ),
+    (
+        "bytes_per_day",
+        [
+            "How much of the daily allowance the busiest writer has used.",
+            "The daily allowance of a writer: at most --bytes-per-day.",
+            "Writes that were refused because the daily allowance was used up.",
+        ],
+    ),
+    (
+        "clients",
+        [
+            "Connected clients.",
+            "The most clients; see --connections-max.",
+            "Clients that were refused because there were too many.",
+        ],
+    ),
+    (
+        "connections",
+        [
+            "Open connections, including those of servers and operators.",
+            "The most open connections.",
+            "Connections that were refused or closed because there were too many.",
+        ],
+    ),
+    (
+        "failing_pushes",
+        [
+            "Devices whose push notifications fail.",
+            "Devices that have subscribed to push notifications.",
+            "Attempts to push that have failed.",
+        ],
+    ),
+    (
+        "history_memory_bytes",
+        [
+            "Memory that stored messages use.",
+            "The setting --history-memory-max.",
+            "Writes that were refused because the memory for messages was full.",
+        ],
+    ),
+    (
+        "log_bytes",
+        [
+            "The program's log output that waits to be written.",
+            "The most log output that may wait.",
+            "Lines of log output that were dropped.",
+        ],
+    ),
+    (
+        "rooms",
+        [
+            "Rooms of the cluster.",
+            "The setting --rooms-max.",
+            "New rooms that were refused because of a limit.",
+        ],
+    ),
+    (
+        "servers",
+        [
+            "Servers that this server knows.",
+            "The most servers that it keeps track of.",
+            "Servers that were ignored because there were too many.",
+        ],
+    ),
+    (
+        "threads",
+        [
+            "Threads of this server.",
+            "The most threads that the system allows.",
+            "Threads that could not be started.",
+        ],
+    ),
+];
+
 /// All numbers that a status has.
 pub(super) fn text(status: &ClusterStatus) -> String {
     let mut page = Page(String::new());
     let (node, version) = (status.node.as_str(), env!("CARGO_PKG_VERSION"));
-    page.head("info", "gauge", "Which server this is.");
+    page.head("info", "gauge", "Always 1. The labels identify this server.");
     page.line("info", &[("node", node), ("design", &status.design), ("version", version)], 1);
     let ready = u8::from(status.not_ready.is_none());
-    page.gauge("ready", "Whether this server takes clients.", ready);
+    page.gauge("ready", "Whether this server accepts clients.", ready);
     let leads = u8::from(status.leader.as_ref() == Some(&status.node));
     page.gauge("leader", "Whether this server leads the cluster.", leads);
     page.gauge("term", "Number of the last election that ended.", status.term);
     if let Some(changes) = status.leader_changes {
         page.counter("leader_changes_total", "Changes of the leader.", changes);
     }
-    page.head("known_servers", "gauge", "Servers of the cluster, by what is heard of them.");
+    page.head(
+        "known_servers",
+        "gauge",
+        "Servers of the cluster, by state: alive, suspect or dead.",
+    );
     for (name, state) in
         [("alive", Liveness::Alive), ("suspect", Liveness::Suspect), ("dead", Liveness::Dead)]
     {
         let count = status.servers.iter().filter(|server| server.state == state).count();
         page.line("known_servers", &[("state", name)], count);
     }
-    page.head("finding", "gauge", "What roundtable explain finds in this server's status.");
+    page.head(
+        "finding",
+        "gauge",
+        "1 for each finding of roundtable explain in this server's status.",
+    );
     for (name, needs_action) in &status.operation.findings {
         page.line("finding", &[("name", name), ("needs_action", &needs_action.to_string())], 1);
     }
@@ -36,11 +132,11 @@ pub(super) fn text(status: &ClusterStatus) -> String {
     page.add_operation(status);
     status.operation.sites.iter().for_each(|sites| page.add_sites(sites));
     if let Some(lateness) = status.heartbeat_lateness {
-        let help = "How late a heartbeat was at most in the last minute.";
+        let help = "The longest delay of a heartbeat in the last minute.";
         page.gauge("heartbeat_lateness_seconds", help, seconds(lateness.last_minute_ms));
     }
     if let Some(step) = status.longest_step {
-        let help = "How long a step of the server took at most in the last minute.";
+        let help = "The longest step of the server in the last minute.";
         page.gauge("longest_step_seconds", help, seconds(step.last_minute_ms));
     }
     if let Some(expires_ms) = status.certificate_expires_ms {
@@ -49,7 +145,11 @@ pub(super) fn text(status: &ClusterStatus) -> String {
     }
     if let Some(logins) = status.logins {
         page.gauge("logins_waiting", "Passwords that wait for their check.", logins.waiting);
-        page.counter("logins_refused_total", "Passwords that were not checked.", logins.refused);
+        page.counter(
+            "logins_refused_total",
+            "Logins that were refused without a check of the password.",
+            logins.refused,
+        );
         page.counter("logins_wrong_total", "Wrong passwords.", logins.wrong);
     }
     if status.order.is_some() {
@@ -134,7 +234,7 @@ impl Page {
     fn add_sites(&mut self, sites: &SitesStatus) {
         self.gauge(
             "site_linked",
-            "Whether this site takes changes.",
+            "Whether this site accepts changes.",
             u8::from(sites.standing == Standing::Linked),
         );
         let mut add = |name, help, value: fn(&LinkStatus) -> f64| {
@@ -202,11 +302,11 @@ impl Page {
             "log_bytes" => ("log_output", "_bytes"),
             _ => name.strip_suffix("_bytes").map_or((name, ""), |stem| (stem, "_bytes")),
         };
-        let used = format!("Use of the limit {name} in STATUS.");
-        self.gauge(&format!("{stem}{unit}"), &used, limit.now);
-        let most = format!("The limit {name} in STATUS.");
-        self.gauge(&format!("{stem}_limit{unit}"), &most, limit.most);
-        let refused = format!("What was refused, dropped or closed because of the limit {name}.");
-        self.counter(&format!("{stem}_refused_total"), &refused, limit.refused);
+        let helps = LIMITS.iter().find(|(known, _)| *known == name).map(|(_, helps)| *helps);
+        debug_assert!(helps.is_some(), "LIMITS lacks {name}");
+        let [used, most, refused] = helps.unwrap_or([name; 3]);
+        self.gauge(&format!("{stem}{unit}"), used, limit.now);
+        self.gauge(&format!("{stem}_limit{unit}"), most, limit.most);
+        self.counter(&format!("{stem}_refused_total"), refused, limit.refused);
     }
 }
