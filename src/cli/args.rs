@@ -31,13 +31,13 @@ pub(crate) use user::{AccountCommand, AddOptions, UserOptions};
 #[command(subcommand_required = true, arg_required_else_help = true)]
 #[command(mut_subcommands = old::add_options)]
 pub(crate) enum Command {
-    /// Make this machine a complete chat, and print the link for its first admin
+    /// Set up a new chat on this machine, and print the invitation link for its first admin
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Init(Box<super::setup::InitArgs>),
     /// Add this machine to a chat, and wait until it votes
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Join(Box<super::setup::JoinArgs>),
-    /// Do init or join if needed, and run the server in the foreground, as in a container
+    /// Run init or join if needed, and then run the server in the foreground, as in a container
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Run(Box<super::setup::RunArgs>),
     /// Bring the chat back on this machine after most others are lost
@@ -62,9 +62,9 @@ pub(crate) enum Command {
         #[arg(long)]
         check: bool,
     },
-    /// Watch the servers: a table that is renewed every second
+    /// Watch the servers: a table that is refreshed every second
     Top(ConnectArgs),
-    /// List, add or remove members of the cluster
+    /// List, add or remove the servers of the cluster
     #[command(after_help = examples::MEMBER_EXAMPLES)]
     #[command(subcommand_required = true)]
     #[command(mut_subcommands = with_consent)]
@@ -84,9 +84,9 @@ pub(crate) enum Command {
     /// Manage accounts and their tokens
     #[command(after_help = examples::USER_EXAMPLES)]
     User(UserOptions),
-    /// Require or reset the second factor of an account
+    /// Require or reset the second factor (2FA) of an account
     Factor(super::factor::FactorOptions),
-    /// Link clusters in several regions to one chat
+    /// Link clusters in several regions into one chat
     #[cfg(feature = "sites")]
     Site(super::site::SiteArgs),
     /// Move rooms to another site
@@ -96,7 +96,7 @@ pub(crate) enum Command {
     Audit(super::audit::AuditArgs),
     /// Confirm that the chat's time is right after a jump of the clock
     ConfirmTime(super::confirm_time::ConfirmTimeArgs),
-    /// Print the command with which others join the chat
+    /// Print the command that connects a terminal client, or with --server one that adds a machine
     #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]
     Invite(super::invite::InviteArgs),
@@ -104,7 +104,7 @@ pub(crate) enum Command {
     #[cfg(feature = "replicated-log")]
     #[command(subcommand)]
     Backups(super::backups::BackupsCommand),
-    /// Let the chat order its public certificates, and show them
+    /// Get and renew public TLS certificates automatically (ACME), and list them
     #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Certificates(super::certificates::CertificatesArgs),
     /// Copy the data folder of a server while it runs
@@ -122,10 +122,10 @@ pub(crate) enum Command {
     /// Write an archive of the chat, or print all data of one account as JSON lines
     #[cfg(feature = "replicated-log")]
     Export(super::restore::ExportOptions),
-    /// Check that a data folder or a backup is as its server wrote it
+    /// Check a data folder or a backup for damage and tampering
     ///
-    /// The server may be running. With the key of the cluster, changes on purpose are found too. Lines that are missing at the end are
-    /// not: the other servers notice them when this one starts.
+    /// The server may be running. With the cluster key, deliberate changes are found too. Entries that are missing at the end of the log
+    /// are not found; the other servers notice those when this server starts.
     Verify {
         #[command(flatten)]
         args: VerifyArgs,

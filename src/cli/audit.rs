@@ -15,7 +15,7 @@ use crate::error::StartError;
 /// The options of `roundtable audit`.
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct AuditArgs {
-    /// Show only what names this user or room
+    /// Show only the records about this user or room
     name: Option<String>,
     /// Output format: text or json
     #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]

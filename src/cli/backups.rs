@@ -75,7 +75,7 @@ pub(crate) enum BackupsCommand {
         #[command(flatten)]
         source: SourceOptions,
     },
-    /// Declare that another chat is gone for good: this one gets its clients and its bucket, renews its certificates, and later deletes its backups
+    /// After a restore: declare the original chat gone for good. This chat takes over its clients, bucket and certificates, and later deletes its backups
     TakeOver {
         /// The id of the chat that is gone, as `roundtable explain` names it. The bucket of a chat of version 0.4 needs none
         chat: Option<ClusterId>,

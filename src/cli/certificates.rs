@@ -53,7 +53,7 @@ pub(crate) struct DomainArgs {
     /// ACME directory of the certificate authority [default: that of Let's Encrypt]
     #[arg(long, value_name = "URL", help_heading = HEADING)]
     acme_directory: Option<String>,
-    /// Certificates (PEM) that vouch for that directory [default: those that the system trusts]
+    /// Certificates (PEM) of the authorities to trust for that directory [default: those that the system trusts]
     #[arg(long, value_name = "FILE", requires = "acme_directory", help_heading = HEADING)]
     acme_ca: Option<PathBuf>,
 }
@@ -131,7 +131,7 @@ pub(super) enum Action {
     Retry,
     /// Replace all certificates now, for example after a revocation, and wait for the new ones
     Renew,
-    /// Neither order nor use these certificates any more
+    /// Stop ordering and using these certificates
     Stop(Consent),
 }
 

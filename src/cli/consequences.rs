@@ -31,7 +31,7 @@ pub(super) mod table;
 // A doc comment would become the description of each command.
 #[derive(clap::Args, Clone, Copy, Debug, Default)]
 pub(crate) struct Consent {
-    /// Go on without asking, also if that deletes data or ends a protection
+    /// Do not ask for confirmation, even if the change deletes data or removes a protection
     #[arg(long, short)]
     pub(crate) yes: bool,
     /// Only print the consequences, and change nothing

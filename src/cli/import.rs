@@ -31,9 +31,9 @@ Examples:
   roundtable import slack export.zip --invitations links.csv      import, and make a link for each person
   roundtable import mattermost export.zip --same anna.berg=anna   anna.berg has the account anna already
 
-A second run adds nothing twice.";
+Running it again creates no duplicates.";
 
-/// Bring a team's history from Slack, Mattermost or Roundtable into a running cluster
+/// Import a team's history from Slack, Mattermost or Roundtable into a running cluster
 #[derive(Clone, Debug, Parser)]
 #[command(name = "import", after_help = EXAMPLES)]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
@@ -45,7 +45,7 @@ pub struct ImportArgs {
     /// Report what would be imported, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Download the files that an export of Slack links to. `SLACK_TOKEN` may have a token for that
+    /// Download the files that an export of Slack links to. If that needs a token, set `SLACK_TOKEN`
     #[arg(long)]
     fetch_files: bool,
     /// For tests: the port on 127.0.0.1 that stands for Slack's file hosts
@@ -54,7 +54,7 @@ pub struct ImportArgs {
     /// In a repeated import, add messages even if more people can read them here than in the export
     #[arg(long)]
     allow_more_readers: bool,
-    /// This person of the export owns that existing account, which gets the person's private messages
+    /// Map a person of the export to an existing account, which then gets the person's private messages
     #[arg(long, value_name = "PERSON[=ACCOUNT],…", value_delimiter = ',', value_parser = same)]
     same: Vec<(String, Name)>,
     /// Write a new invitation for each person without a password to this new CSV file

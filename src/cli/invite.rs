@@ -21,7 +21,7 @@ pub struct InviteArgs {
     /// Print the secret password that all users of the design ring share, with --guests no
     #[arg(long)]
     password: bool,
-    /// Print where people download the authority for their browsers, and its fingerprint
+    /// Print where people download the certificate authority for their browsers, and its fingerprint
     #[cfg(feature = "web")]
     #[arg(long, conflicts_with = "password")]
     authority: bool,

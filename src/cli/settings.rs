@@ -67,13 +67,13 @@ enum SettingsCommand {
     /// Check new values, and set them for all servers
     #[command(after_help = EXAMPLES)]
     Set {
-        /// NAME VALUE or NAME=VALUE, without dashes before the name. Several are one change
+        /// NAME VALUE or NAME=VALUE, without dashes before the name. Several settings are changed together
         #[arg(required = true, value_name = "NAME VALUE")]
         words: Vec<String>,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Leave settings to the flags, variables and files of each machine again
+    /// Remove chat-wide values, so that each machine's own flags, variables and files apply again
     Unset {
         /// The settings
         #[arg(required = true)]

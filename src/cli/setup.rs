@@ -81,19 +81,19 @@ const FOUNDERS: &str = "3";
 pub(crate) struct InitArgs {
     #[command(flatten)]
     machine: MachineArgs,
-    /// Give a machine that is set up the new address in --advertise; it keeps its id and its data
+    /// Change the address of an existing server to the one in --advertise; it keeps its id and its data
     #[arg(long = "move", requires = "advertise", conflicts_with = "restore")]
     moves: bool,
     /// User name of the first admin
     #[arg(long, value_name = "NAME", default_value = FIRST_ADMIN, value_parser = name::new_user)]
     admin: Name,
-    /// The chat's one address, for invitations, links to messages and webhooks
+    /// The chat's public address, for invitations, links to messages and webhooks
     #[arg(long, value_name = "URL", value_parser = web_url)]
     chat_url: Option<String>,
-    /// Domains or networks of future servers, so that these do not change the certificate authority that browsers install
+    /// Domains or networks of servers that you will add later, so that browsers need not install a new certificate authority then
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     authority_for: Vec<String>,
-    /// Begin with the newest backup in this folder or bucket
+    /// Restore the newest backup in this folder or bucket
     #[arg(long, value_name = "PLACE", requires = "key_file")]
     restore: Option<PathBuf>,
     /// With --restore: leave out what happened after this time, which is local unless it has an offset

@@ -67,19 +67,19 @@ pub(super) enum Action {
         /// Name of the site
         #[arg(value_parser = name::new_user)]
         name: Name,
-        /// Give up a site that no other one hears: what no other site has is lost
+        /// Give up a site that no other site can reach; data that only this site has is lost
         #[arg(long)]
         lost: bool,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Call off the removal of a site; what it has handed over stays where it is
+    /// Cancel the removal of a site; what it has already handed over does not move back
     Keep {
         /// Name of the site
         #[arg(value_parser = name::new_user)]
         name: Name,
     },
-    /// After a restore: link this site again, in place of the one that the backup is from
+    /// After a restore: link this site again, in place of the site that made the backup
     Resume {
         /// Servers of another site, if the backup is older than the first link or than that site's addresses
         #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = address)]

@@ -27,7 +27,7 @@ pub(crate) struct OutboundSettings {
     /// Hosts and domains that are reached without that proxy
     #[arg(long, value_name = "HOST,…", value_delimiter = ',', help_heading = HEADING)]
     http_proxy_except: Vec<String>,
-    /// Time without a byte after which an outgoing request counts as stalled [default: 10000]
+    /// Idle time after which an outgoing request counts as stalled [default: 10000]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(10..=600_000), help_heading = HEADING)]
     http_timeout_ms: Option<u64>,
 }

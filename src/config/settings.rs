@@ -100,7 +100,7 @@ pub(crate) struct ServerSettings {
     /// Number of servers that form a new cluster (designs sequencer and raft) [default: this one and those in --peers]
     #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
     pub(crate) bootstrap_expect: Option<usize>,
-    /// Start a new cluster from this server's data, once the other disks of the cluster ID are lost (designs sequencer and raft)
+    /// Start a new cluster from this server's data after the other disks are lost; ID is the id of the old cluster (designs sequencer and raft)
     #[arg(long, value_name = "ID", value_parser = Keyword(ClusterId::from_str))]
     pub(crate) recover: Option<ClusterId>,
     /// Disks that must store a message before it is acknowledged: majority or leader (designs sequencer and raft)
@@ -115,7 +115,7 @@ pub(crate) struct ServerSettings {
     /// Write a trace of events to FILE, one JSON object per line, for `roundtable-lab trace`
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
-    /// Whether the first password for a free name creates its account: open or closed
+    /// Whether anyone can create an account by logging in with an unused name: open or closed
     #[arg(
         long = "registration",
         id = "registration",
@@ -128,7 +128,7 @@ pub(crate) struct ServerSettings {
     /// Addresses or networks of reverse proxies, whose X-Forwarded-For names the client
     #[arg(long, value_name = "ADDRESS,…", value_delimiter = ',')]
     pub(crate) trusted_proxy: Vec<String>,
-    /// Domains or networks that the authority for browsers also covers, for servers that are added later
+    /// Domains or networks that the cluster's certificate authority also covers, for servers that are added later
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     pub(crate) authority_for: Vec<String>,
     /// Maximum size of a shared file [default: 100MiB]
@@ -140,7 +140,7 @@ pub(crate) struct ServerSettings {
     /// E-mail or https address at which push services can reach the operator [default: the chat page's]
     #[arg(long, value_name = "ADDRESS", value_parser = contact)]
     pub(crate) push_contact: Option<String>,
-    /// The chat's one address, for invitations, links to messages and webhooks [default: that of a server that runs]
+    /// The chat's public address, for invitations, links to messages and webhooks [default: the address of a running server]
     #[arg(long, value_name = "URL", value_parser = crate::domain::input::address::web_url)]
     pub(crate) chat_url: Option<String>,
     #[command(flatten)]

@@ -24,13 +24,13 @@ pub(crate) struct SignOnSettings {
     #[arg(long, value_name = "HOW", default_value = "yes", hide_possible_values = true)]
     #[arg(value_parser = one_of::<Passwords, 3>(["yes", "no", "with-code"]))]
     pub(crate) passwords: Passwords,
-    /// Identity provider for single sign-on, exactly as its tokens name it
+    /// Issuer URL of the identity provider for single sign-on (SSO), exactly as in its tokens
     #[arg(long, value_name = "URL")]
     oidc_issuer: Option<String>,
-    /// Id of the chat at the provider
+    /// Client id of the chat at the provider
     #[arg(long, value_name = "ID")]
     oidc_client_id: Option<String>,
-    /// File with the secret of that client
+    /// File with the client secret
     #[arg(long, value_name = "FILE")]
     oidc_secret_file: Option<PathBuf>,
     /// In place of that file.
@@ -42,7 +42,7 @@ pub(crate) struct SignOnSettings {
     /// Domains whose verified e-mail addresses may sign on
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     oidc_domains: Vec<String>,
-    /// Claim that lists the groups; a dot leads into a nested one
+    /// Claim that lists the groups; use dots for a nested claim
     #[arg(long, value_name = "NAME", default_value = "groups")]
     oidc_groups_claim: String,
     /// Scopes to ask for, besides openid
@@ -51,13 +51,13 @@ pub(crate) struct SignOnSettings {
     /// Time after which a person has to sign on again
     #[arg(long, value_name = "AGE", default_value = "7d", value_parser = parse_age)]
     oidc_login_for: Duration,
-    /// Audience of the provider's JWTs with which programs log in [default: no JWT counts]
+    /// Audience of the provider's JWTs with which programs log in [default: no JWT is accepted]
     #[arg(long, value_name = "NAME")]
     oidc_audience: Option<String>,
-    /// Further audience of such JWTs, which may be built like ID tokens
+    /// A second audience for the JWTs of programs; its JWTs may have the form of ID tokens
     #[arg(long, value_name = "NAME")]
     oidc_program_audience: Option<String>,
-    /// Issuer of the JWTs for that further audience [default: --oidc-issuer]
+    /// Issuer of the JWTs for that second audience [default: --oidc-issuer]
     #[arg(long, value_name = "URL")]
     oidc_program_issuer: Option<String>,
 }

@@ -152,7 +152,7 @@ pub(crate) struct Writer {
     db: Connection,
     folder: PathBuf,
     about: About,
-    /// The table `rooms`: by name, the id and the progress.
+    /// The table `rooms`. Maps a room's name to its id and indexing progress.
     rooms: BTreeMap<String, (i64, Progress)>,
 }
 

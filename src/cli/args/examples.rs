@@ -11,7 +11,8 @@ Examples:
 Most options can also be set in the environment: --listen is ROUNDTABLE_LISTEN.
 Exit codes: 0 done, 1 failed while running, 2 wrong usage.
 Demos, simulations and benchmarks are in the program roundtable-lab.
-The manual is in docs/; when something fails, see docs/troubleshooting.md.";
+The manual is in /usr/share/doc/roundtable/docs/, or in docs/ of the release's archive or the
+source; when something fails, see docs/troubleshooting.md.";
 
 pub(crate) const SERVER_EXAMPLES: &str = "\
 Examples:
@@ -19,8 +20,9 @@ Examples:
   roundtable server --id n2 --listen 127.0.0.1:7002 --peers 127.0.0.1:7001 --no-discovery
   roundtable server --config n3.json    {\"id\": \"n3\", \"listen\": \"0.0.0.0:7001\"}
 
-Precedence: flags, environment (ROUNDTABLE_LISTEN, …), settings file, defaults.
-Sizes and times may have units: 64MiB, 1.5GB, 2s, 30d. More: docs/settings.md.";
+Precedence, highest first: the chat-wide values of `roundtable settings`, flags,
+environment (ROUNDTABLE_LISTEN, …), settings file, defaults.
+Sizes and times may have units: 64MiB, 1.5GB, 2s, 5min, 30d, 6mo. More: docs/settings.md.";
 
 pub(crate) const CLIENT_EXAMPLES: &str = "\
 On a terminal: type to send a message; /help lists the commands.

@@ -21,7 +21,7 @@ pub struct BackupArgs {
 pub struct VerifyArgs {
     /// Data folder of the server (its --data), a backup of it, or the place in --backup-to
     pub folder: PathBuf,
-    /// Also prove that it has the entries up to this head, which `status` or an earlier `verify` has printed
+    /// Also check that the log contains all entries up to this index and hash, which `status` or an earlier `verify` has printed
     #[cfg(feature = "replicated-log")]
     #[arg(long, value_name = "INDEX:HASH")]
     pub head: Option<crate::domain::ChainHead>,
@@ -33,13 +33,13 @@ pub struct VerifyArgs {
 // Which of the automatic backups in a place is meant. A doc comment would become the description of each command.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Choice {
-    /// The chat whose backup to take, if the place has several; `roundtable backups list` shows them
+    /// The chat to restore, if the backup location holds several chats; `roundtable backups list` shows them
     #[arg(long, value_name = "ID")]
     pub(crate) chat: Option<crate::domain::ClusterId>,
-    /// The backup to take, as `roundtable backups list` names it [default: the newest]
+    /// The backup to use, as `roundtable backups list` names it [default: the newest]
     #[arg(long, value_name = "NAME")]
     pub(crate) generation: Option<String>,
-    /// Go on if shared files in that backup are damaged, and leave them out
+    /// Continue if shared files in that backup are damaged, and leave them out
     #[arg(long)]
     pub(crate) skip_damaged_files: bool,
 }
@@ -61,7 +61,7 @@ pub enum KeyCommand {
         /// New file for the key [default: print the key]
         file: Option<PathBuf>,
     },
-    /// Let a stopped server go on with a new key, or with its first one
+    /// Switch the data folder of a stopped server to a new key, or to its first key
     ///
     /// With a key, a server refuses a log that somebody without the key has written or changed. This command trusts the log as it
     /// is now, unless it needs the old key.
@@ -71,10 +71,10 @@ pub enum KeyCommand {
         /// File with the new key. Or set `ROUNDTABLE_KEY`. Without a key, the server can only listen on this machine
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
-        /// File with the key so far, if there was one
+        /// File with the previous key, if there was one
         #[arg(long, value_name = "FILE")]
         old_key_file: Option<PathBuf>,
-        /// The key so far is lost: trust the log without checking who has written it
+        /// The previous key is lost: trust the log without checking who has written it
         #[arg(long, conflicts_with = "old_key_file")]
         old_key_lost: bool,
     },

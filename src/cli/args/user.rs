@@ -109,7 +109,7 @@ pub(crate) enum AccountCommand<A: Args> {
         #[arg(long)]
         invite: bool,
     },
-    /// Change what an account may do
+    /// Change the role of an account
     Role {
         /// The user name, or the display name
         #[arg(value_parser = name::user)]
@@ -156,12 +156,12 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The first digits of the token in the list [default: all tokens]
         token: Option<String>,
     },
-    /// Choose the meaning of the tokens and webhooks whose age cannot be told
+    /// Set which version's behaviour applies to tokens and webhooks of unknown age
     Settle {
         /// The user name, or the display name [default: all accounts that are not settled yet]
         #[arg(value_parser = name::user)]
         name: Option<Name>,
-        /// The version with which their programs were set up: 0.5, also for earlier ones, or 0.6
+        /// The version for which the programs that use them were written: 0.5 (or earlier), or 0.6
         #[arg(long = "as", value_name = "VERSION", value_parser = meaning)]
         meaning: Meaning,
     },
@@ -171,7 +171,7 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The user names, or the display names
         #[arg(value_name = "NAME", required = true)]
         names: Vec<String>,
-        /// The site; the present home calls a move off
+        /// The new home site. To cancel a move, name the current site
         #[arg(long, value_name = "SITE", value_parser = name::new_user)]
         to: Name,
     },
@@ -209,7 +209,7 @@ pub(crate) struct AddOptions {
     /// Print a token for a program, instead of asking for a password
     #[arg(long, conflicts_with = "invite")]
     pub(crate) bot: bool,
-    /// Print the address of an incoming webhook that posts into ROOM as NAME, in Slack's format. NAME may have others already
+    /// Print the address of an incoming webhook that posts into ROOM as NAME, in Slack's format. NAME may have several webhooks
     #[arg(long, value_name = "ROOM", value_parser = name::room)]
     #[arg(conflicts_with_all = ["invite", "bot", "role"])]
     pub(crate) webhook: Option<Name>,

@@ -21,7 +21,7 @@ use crate::storage::verify;
 /// The options of `roundtable join`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct JoinArgs {
-    /// What `roundtable init` or `roundtable invite --server` has printed
+    /// The join token that `roundtable init` or `roundtable invite --server` has printed
     #[arg(env = "ROUNDTABLE_JOIN_TOKEN", hide_env_values = true)]
     pub(super) token: String,
     #[command(flatten)]
@@ -36,7 +36,7 @@ pub(super) struct JoinOptions {
     /// Begin a new site of the chat with this name, instead of joining the token's cluster
     #[arg(long, value_name = "NAME", value_parser = name::new_user)]
     pub(super) site: Option<Name>,
-    /// Take the place of the dead server with this id, which is removed
+    /// Replace the dead server with this id, and remove it from the cluster
     #[arg(long, value_name = "ID", value_parser = name::server::<NodeId>, conflicts_with = "site")]
     pub(super) replace: Option<NodeId>,
 }

@@ -24,16 +24,16 @@ pub(super) struct MachineArgs {
     /// Address at which people and other servers reach this machine [default: NAME:7001, or in a chat with a --domain, NAME.DOMAIN:443]
     #[arg(long, value_name = "HOST[:PORT]")]
     advertise: Option<String>,
-    /// Keep all in this folder, and run without root and systemd [default: use the package]
+    /// Keep the key, the settings and the data in this folder, and run without root and systemd [default: use the package]
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
     /// Server id, unique in the cluster [default: the first part of the name in --advertise, or its IP address]
     #[arg(long, value_parser = name::server::<NodeId>)]
     id: Option<NodeId>,
-    /// Address to listen on [default: all, with the port of --advertise]
+    /// Address to listen on [default: all interfaces, with the port of --advertise]
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
-    /// Certificate for browsers, with its chain (PEM) [default: one from the cluster's own authority]
+    /// Certificate for browsers, with its chain (PEM) [default: one from the cluster's own certificate authority]
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     tls_cert: Option<PathBuf>,
     /// Private key of --tls-cert (PEM)

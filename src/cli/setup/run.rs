@@ -58,7 +58,7 @@ pub(crate) struct RunArgs {
     /// Join the chat that has printed this token, instead of making a new one
     #[arg(long, value_name = "TOKEN")]
     join_token: Option<String>,
-    /// Found the chat together with the machines at these addresses, or join it there; all need the same --key-file
+    /// Create the chat together with the machines at these addresses, or join it if they already run it; all need the same --key-file
     #[arg(long, value_name = "HOST[:PORT],…", value_delimiter = ',', conflicts_with_all = ["join_token", "restore", "domain"])]
     founders: Vec<String>,
     #[command(flatten)]

@@ -49,7 +49,7 @@ pub(crate) enum RoomAction {
         /// Their names or titles
         #[arg(value_name = "ROOM", required = true)]
         names: Vec<String>,
-        /// The site; the present home calls a move off
+        /// The new home site. To cancel a move, name the current site
         #[arg(long, value_name = "SITE", value_parser = name::new_user)]
         to: Name,
         #[command(flatten)]

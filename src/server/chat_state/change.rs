@@ -225,7 +225,7 @@ fn erasure(entry: &Message) -> Option<Change> {
     read(entry).map(Change::Erase).or_else(|| read(entry).map(Change::EraseReactions))
 }
 
-/// So has CLIENT_JOIN. The second factor stands beside the fields of the released [`Registration`].
+/// Decodes CLIENT_JOIN, which has two stored forms: a registration, or a session's profile. The second factor stands beside the fields of the released [`Registration`].
 fn client_join(entry: &Message) -> Option<Change> {
     #[derive(Deserialize)]
     struct Beside {

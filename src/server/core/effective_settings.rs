@@ -27,7 +27,7 @@ pub(crate) struct EffectiveSettings {
     pub(crate) guests_of_chat: Option<bool>,
     /// The other servers that refused guests when they were last connected. This server then refuses [guests], too.
     pub(crate) refusers: BTreeSet<NodeId>,
-    /// Whether the first password for a free name creates its account (`--registration open`).
+    /// Whether anyone can create an account by logging in with an unused name (`--registration open`).
     pub(crate) is_registration_open: bool,
     /// Whether passwords log in (`--passwords`).
     pub(crate) passwords: Passwords,

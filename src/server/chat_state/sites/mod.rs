@@ -9,14 +9,14 @@
 //! Each room and account has one *home*, which decides its changes. The other sites append the results to their own logs, where these get
 //! local indexes. So all that only reads sees one ordinary state.
 //!
-//! Sites exchange their *present* state, and keep no log for each other. So a first copy, a catch-up and the news take the same path, and
+//! A site sends its current rows, not a log of changes. So a first copy, a catch-up and the news take the same path, and
 //! no deleted text waits for a site that is away.
 //!
 //! | part | what it does |
 //! |---|---|
 //! | [`directory`] | the records: what there is, and where its home is |
 //! | [`routing`], [`deciding`], [`outbox`], [`intake`] | which entries need a home, how they are applied, how they wait for it, and how it takes them once |
-//! | [`withdrawal`] | those of them that take a right away |
+//! | [`withdrawal`] | the waiting entries that revoke a right |
 //! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
 //! | [`grants`] | keeps an invitation from overtaking a deletion |

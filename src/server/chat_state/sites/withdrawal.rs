@@ -1,4 +1,4 @@
-//! Entries that take a right away. They always win.
+//! Entries that revoke a right. A queued revocation applies even if the room or account has changed meanwhile.
 //!
 //! Such an entry waits in the outbox however long its home is away, and no other change overtakes it. If the sender's site finds it
 //! allowed, it is *firm*: that site enforces it at once, and again over each record that arrives meanwhile. The home then enforces it even

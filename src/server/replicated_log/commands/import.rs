@@ -92,12 +92,24 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let (id, is_last) =
         entry.message_id.split_once('.').map_or((&*entry.message_id, true), |it| (it.0, false));
     if let Some(refusal) = applied.refusal() {
-        let reason = match refusal {
-            Denial::NameInUse => "a name was taken during the import",
-            Denial::NoAccount => "an account was removed during the import",
-            _ => refusal.own_words().unwrap_or("a room, an earlier message or a file is missing"),
+        let taken = |name: &str| {
+            format!(
+                "the name {name} was taken during the import; run the import again, which continues where it has stopped"
+            )
         };
-        let (message_id, reason) = (id.into(), reason.into());
+        let reason = match (refusal, entry.change()) {
+            (Denial::NameInUse, Change::Import(ImportItem::Person(person))) => taken(&person.name),
+            (Denial::NameInUse, Change::Import(ImportItem::Room(room))) => taken(&room.name),
+            (Denial::NameInUse, _) => {
+                "a name was taken during the import; run the import again".into()
+            }
+            (Denial::NoAccount, _) => "an account was removed during the import".into(),
+            _ => refusal
+                .own_words()
+                .unwrap_or("a room, an earlier message or a file is missing")
+                .into(),
+        };
+        let message_id = id.into();
         let error = RequestError::ChangeRefused { message_id, reason, later: false };
         core.refuse(*conn, error.because(refusal.cause()), step);
     } else if is_last {

@@ -43,7 +43,7 @@ impl FileService<'_> {
             self.fetch_uploads();
             if Instant::now() >= sweep_at {
                 let rest = self.sweep(&mut checked_day).unwrap_or_else(|error| {
-                    log::warn!("cannot keep the folder of files in order: {error}");
+                    log::warn!("cannot maintain the folder files/: {error}");
                     SWEEP_INTERVAL
                 });
                 sweep_at = Instant::now() + rest;
