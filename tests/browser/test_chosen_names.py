@@ -227,13 +227,27 @@ class ChosenNames(Case):
         self.assertEqual(page.until("it notifies", lambda: page.js("return told")), ["@mika ask @عمر حداد: make the list"])
 
     @unittest.skipUnless(IS_CHROMIUM, "needs DevTools")
+    def test_an_input_method_writes_beside_a_name(self):
+        page = self.page
+        self.choose("@Ki", "kim-b")
+        for keys, word in ((BACKSPACE, "請看"), (LEFT * 3, "你好")):
+            page.press(keys)
+            for typed in ("n", "ni"):
+                page.devtools("Input.imeSetComposition", text=typed, selectionStart=len(typed), selectionEnd=len(typed))
+            page.devtools("Input.insertText", text=word)
+        self.expect_field(f"你好{KIM}請看", KIM)
+        page.press(ENTER)
+        self.arrives("你好@kim-b請看")
+
+    @unittest.skipUnless(IS_CHROMIUM, "needs DevTools")
     def test_the_highlights_lie_on_the_names(self):
         page = self.page
         self.choose("مرحبا @Jü", "jg")
         self.choose(f"كيف الحال{NEW_LINE}a 👍🏽 wide\u3000word @om", "omar")
         self.choose("12 and @Ki", "kim-b")
         page.js("const {value} = document.querySelector('#field'); document.execCommand('insertText', false, `${value.split('\\n')[1].repeat(4)}\\n${value}\\n`.repeat(7))")
-        for width, scale, top in ((1280, 1, 0), (853, 1.5, 70), (390, 3, 9999)):
+        for width, scale, top, side in ((1280, 1, 0, "ltr"), (853, 1.5, 70, "rtl"), (390, 3, 9999, "ltr")):
+            page.js("document.dir = arguments[0]", side)
             page.devtools("Emulation.setDeviceMetricsOverride", width=width, height=700, deviceScaleFactor=scale, mobile=width < 400)
             page.settle()
             page.js("document.querySelector('#field').scrollTop = arguments[0]", top)
