@@ -121,14 +121,15 @@ class Fetching(PreviewCase):
 class Storing(PreviewCase):
     @classmethod
     def setUpClass(cls):
-        cls.begin()
+        cls.begin("--erase-within", "4s")
 
     def assert_gone(self, file):
-        self.assertRaisesRegex(AssertionError, "NOT_FOUND", self.root.path, file)
+        self.assertRaisesRegex(AssertionError, "no such file", self.root.path, file)
         until("the picture has left the disk", lambda: not self.team.copies(file))
 
     def test_old_clients_irc_bots_and_search_get_only_the_text(self):
         ann, bot = self.person("ann", "lobby"), Bot(self.team, "ci", save_authority(self.team))
+        guest = self.enterContext(Sharer(self.server, "guest"))
         irc = self.enterContext(socket.create_connection((self.server.ip, self.server.port), DEADLINE))
         irc.sendall(b"CAP REQ :message-tags\r\nNICK ivy\r\nUSER ivy 0 * :x\r\nCAP END\r\nJOIN #lobby\r\n")
         lines = self.enterContext(irc.makefile())
@@ -139,7 +140,7 @@ class Storing(PreviewCase):
         post_card(self.team, ann, URL)
         ann.say(TEXT)
 
-        self.assertEqual((self.root.heard(), list(details)), ([TEXT] * 3, ["link_preview"]))
+        self.assertEqual((guest.heard(), list(details)), ([TEXT] * 3, ["link_preview"]))
         told = (re.sub(r"(msgid|time)=[^; ]+", "", line) for line in lines if " #lobby :" in line)
         self.assertEqual(len({next(told) for _ in range(3)}), 1)
         fetched = bot.ask(self.server, "GET", "rooms/lobby/messages")[1]["messages"]
@@ -177,7 +178,7 @@ class Storing(PreviewCase):
         cem, dora = self.person("cem"), self.person("dora")
         file = post_card(self.team, cem, URL, "cem+root")
         self.assertEqual(cards(self.team, self.root, "cem+root"), [WHOLE])
-        self.assertRaisesRegex(AssertionError, "NOT_FOUND", dora.path, file)
+        self.assertRaisesRegex(AssertionError, "no such file", dora.path, file)
         dora.say(with_card(CARD | {"picture": file}, TEXT), "dora+root")
         self.assertEqual(cards(self.team, dora, "dora+root"), [(TEXT, TITLE, None)])
 
@@ -206,13 +207,13 @@ class Copies(unittest.TestCase):
             self.assertEqual((fetch(root, f"{site.url}/article"), site.requests), ((None, b""), []))
             post_card(team, root, URL)
             root.ask("TIMER", room_id="lobby", content={"kind": "set", "id": "later", "what": "message", "at": FAR_MS, "text": TEXT, "link_preview": CARD})
-        team.run("backup", data, backup)
+        team.run("backup", data, backup, *team.key)
         server.kill()
         shutil.rmtree(data)
-        server.flags += re.search(r"--recover \w+", team.run("restore", backup, data).stdout)[0].split()
+        server.flags += re.search(r"--recover \w+", team.run("restore", backup, data, *team.key).stdout)[0].split()
         server.start()
-        self.assertIn(TITLE, team.run("export", backup, "root").stdout)
-        team.run("export", backup, "--all", "--to", archive)
+        self.assertIn(TITLE, team.run("export", backup, "root", *team.key).stdout)
+        team.run("export", backup, "--all", "--to", archive, *team.key)
         other = start(self.enterContext)
         other.operate("import", "roundtable", archive, "--same", "root")
 

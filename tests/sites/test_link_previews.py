@@ -11,7 +11,7 @@ TEXT = f"see {URL}"
 
 class LinkPreviews(SiteCase):
     def test_a_card_reaches_each_site_and_leaves_each_site(self):
-        sites = self.offices([1, 1])
+        sites = self.offices([1, 1], "--erase-within", "4s")
         ann, bob = people = [self.person(site, name) for site, name in zip(sites, ["ann", "bob"], strict=True)]
         ann.say("hello")
         until("the room has come", lambda: texts(bob))
