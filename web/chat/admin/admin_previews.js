@@ -8,7 +8,7 @@ import { choice, form, hint, labelled } from "../widgets/dialog.js";
 export function previewsForm(isOn, done) {
   const select = choice("previews", { on: tc("previews of links", "On"), off: tc("previews of links", "Off") }, isOn ? "on" : "off");
   const about = hint(t("While a person writes a link, your server fetches the title and a picture of that page. The other site sees the link and your server’s address, but no reader."));
-  return form({ name: "link-previews", verb: t("Save"), className: done ? "primary" : "plain" }, [labelled(t("Previews of links"), select), about], async () => {
+  return form({ name: "link-previews", verb: t("Save"), className: done ? "primary" : "plain" }, [about, labelled(t("Previews of links"), select)], async () => {
     const enabled = select.value === "on";
     await ask("TEAM", { kind: "link_previews", enabled });
     done?.();
