@@ -58,7 +58,7 @@ def use(page, text, tool, within="#messages"):
 
 def write(page, text, field="#field"):
     page.type(field, text.replace("\n", SHIFT + ENTER + RELEASE))
-    page.click(f"{field} ~ button:last-child")
+    page.click(f".composer:has({field}) > button:last-child")
 
 
 def in_menu(page, selector):
