@@ -148,7 +148,13 @@ impl Contents<'_> {
             })
         })?;
         entry(&mut zip, PEOPLE, |out| {
-            people.iter().try_for_each(|it| line(out, &archivist.person(it)))
+            people.iter().try_for_each(|id| {
+                let mut person = archivist.person(id);
+                if args.all {
+                    person.personal = archivist.personal(id);
+                }
+                line(out, &person)
+            })
         })?;
         let mut manifest = Manifest {
             format: FORMAT,

@@ -48,6 +48,7 @@ mod member;
 pub(crate) mod membership;
 pub(crate) mod operation;
 mod people;
+pub(crate) mod personal;
 pub(crate) mod plan;
 mod push;
 #[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]

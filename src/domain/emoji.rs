@@ -5,6 +5,10 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::content::emoji_of;
 use super::letters::is_letter;
 
+/// The name under which the team's logo is stored among its emoji, so that backups, archives and sites carry it. No emoji can have this name.
+pub(crate) const LOGO: &str = "(logo)";
+/// The path of the logo begins with this, and ends with its hash.
+pub(crate) const LOGO_PATH: &str = "files/logo/";
 /// The most emoji of a team.
 pub(crate) const OWN_MAX: usize = 2000;
 pub(crate) const PICTURE_BYTES_MAX: u64 = 512 * 1024;

@@ -41,6 +41,7 @@ mod certificate;
 mod emoji;
 mod files;
 pub mod hosts;
+mod manifest;
 mod metrics;
 #[cfg(test)]
 mod page_types_test;
@@ -357,6 +358,11 @@ impl WebGateway {
                         is_proxied: head.is_proxied,
                         offers_authority: self.offers_authority(),
                     };
+                    if path == "/manifest.webmanifest" {
+                        let (team, logo) = (&status.operation.team, &status.operation.logo);
+                        let body = manifest::of_team(&file.bytes(facts), team, logo);
+                        return Response::new(200, file.media_type(), body);
+                    }
                     let response = Response::file(&file, facts, is_fixed, head, &hosts);
                     if path == "/" && self.insists_on_https(head, status) {
                         return response.with_header("Strict-Transport-Security", HTTPS_ONLY);

@@ -1,4 +1,4 @@
-//! Sends the pictures of the team's own emoji.
+//! Sends the pictures of the team's own emoji, and its logo.
 
 use std::io::{Read, Write};
 
@@ -7,9 +7,9 @@ use super::records::ImportError;
 use super::spool_fault;
 use crate::domain::content::import::{EMOJI_UPLOADER, ImportItem};
 use crate::domain::content::{Upload, media_of};
-use crate::domain::emoji::{OWN_MAX, PICTURE_BYTES_MAX, own_name};
+use crate::domain::emoji::{LOGO, OWN_MAX, PICTURE_BYTES_MAX, own_name};
 use crate::domain::ids::Name;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 
 pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
     let Sender { plan, export, link, file_bytes_max, .. } = sender;
@@ -26,8 +26,13 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
             input.take(most + 1).read_to_end(&mut bytes).map_err(damaged)?;
         }
         let size = bytes.len() as u64;
-        let problem = match own_name(&picture.name.split_whitespace().collect::<Vec<_>>().join("-"))
-        {
+        let (typed, is_logo) =
+            (picture.name.split_whitespace().collect::<Vec<_>>().join("-"), picture.name == LOGO);
+        let problem = match if is_logo { Some(typed) } else { own_name(&typed) } {
+            _ if is_logo && plan.emoji.contains(LOGO) => {
+                "the logo, because the team has or had one"
+            }
+            _ if is_logo && plan.rules < V0_8 => "the logo, which needs version 0.8 on all servers",
             Some(name) if plan.emoji.contains(&name) => {
                 "pictures of emoji whose names the team has or had"
             }
@@ -45,7 +50,11 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
                     link.push(ImportItem::Emoji(name.clone(), file))?;
                 }
                 plan.emoji.insert(name);
-                plan.report.added.emoji += 1;
+                if is_logo {
+                    plan.report.of_team.add("logo", "");
+                } else {
+                    plan.report.added.emoji += 1;
+                }
                 continue;
             }
         };

@@ -18,6 +18,7 @@ use crate::domain::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::import::{
     Ages, Fact, ImportItem, ImportedPerson, Limit, PostKey, Runs, SLACK_EXPORT, Survey,
 };
+use crate::domain::content::personal::Personal;
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
@@ -277,6 +278,14 @@ impl<'a> Planner<'a> {
         String::new()
     }
 
+    /// The id here of the room `id`, or of that conversation of the person `by`.
+    fn place_here(&self, id: &str, by: &str) -> Option<String> {
+        match partner(id, by) {
+            Some(other) => Some(conversation(self.user_name(by)?, self.user_name(other)?)),
+            None => self.room_name(id).map(String::from),
+        }
+    }
+
     /// Chooses the name of a new account for `person`.
     fn new_user_name(&mut self, person: &Person) -> Name {
         let wanted = readable(&[&person.name, &person.display_name]);
@@ -407,19 +416,30 @@ impl Sink for Planner<'_> {
         let Some(user) = self.user_name(by).map(String::from) else {
             return self.left_out("timers of people without an account", by);
         };
-        let room_id = match partner(&timer.room_id, by) {
-            Some(other) => self.user_name(other).map(|it| conversation(&user, it)),
-            None => {
-                self.plan.numbers.get(&timer.room_id).map(|it| self.plan.rooms[*it].name.clone())
-            }
-        };
-        match room_id {
+        match self.place_here(&timer.room_id, by) {
             Some(it) => timer.room_id = it,
             None if timer.room_id.is_empty() => {}
             None => timer.give_back(&timer.room_id.clone(), "it was not imported"),
         }
         self.plan.timer_references.insert((user.clone(), timer.id.clone()), references);
         self.plan.items.push(ImportItem::Timer(user, timer));
+    }
+
+    fn personal(&mut self, of: &str, mut personal: Personal) {
+        let Some(user) = self.user_name(of).filter(|_| !personal.is_empty()).map(String::from)
+        else {
+            return;
+        };
+        for section in &mut personal.sections {
+            section.rooms = section.rooms.iter().filter_map(|id| self.place_here(id, of)).collect();
+        }
+        if self.plan.rules >= V0_8 && personal.is_valid() {
+            self.plan.items.push(ImportItem::Personal(user, personal));
+        } else {
+            let what =
+                "statuses and sections, which must be valid, and need version 0.8 on all servers";
+            self.left_out(what, &user);
+        }
     }
 
     fn emoji(&mut self, picture: Attachment) {

@@ -19,6 +19,7 @@ use crate::domain::content::controls::Panel;
 use crate::domain::content::home::Groups;
 use crate::domain::content::import::RoomRights;
 use crate::domain::content::link_preview::LinkPreview;
+use crate::domain::content::personal::Personal;
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Role, Rule};
 
@@ -61,6 +62,9 @@ pub(crate) trait Sink {
 
     /// Adds a timer of the person with this id. It names its room by the id, too.
     fn timer(&mut self, _by: &str, _timer: Timer, _references: ArchivedReferences) {}
+
+    /// Adds the status and the sections of the person with this id. The sections name their rooms by the ids, too.
+    fn personal(&mut self, _of: &str, _personal: Personal) {}
 
     /// Adds one of the team's own emoji, which has the name of its `picture`.
     fn emoji(&mut self, _picture: Attachment) {}

@@ -81,7 +81,9 @@ impl Export for Roundtable {
         }
         sink.team(&team);
         sink.team_language(language);
-        self.lines((PEOPLE, people), |line, _| {
+        let mut personal = Vec::new();
+        self.lines((PEOPLE, people), |mut line: ArchivedPerson, _| {
+            personal.push((line.id.clone(), std::mem::take(&mut line.personal)));
             sink.person(person(line));
             Ok(())
         })?;
@@ -90,6 +92,7 @@ impl Export for Roundtable {
             Ok(())
         })?;
         sink.groups(groups, meeting);
+        personal.into_iter().for_each(|(id, own)| sink.personal(&id, own));
         self.lines((TIMERS, timers), |ArchivedTimer { by, references, timer }, _| {
             sink.timer(&by, timer, references);
             Ok(())
@@ -130,6 +133,7 @@ fn person(
         needs_factor,
         email,
         language,
+        personal: _,
     }: ArchivedPerson,
 ) -> Person {
     Person {

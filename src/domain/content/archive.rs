@@ -66,6 +66,9 @@ pub(crate) struct ArchivedPerson {
     /// The language that the person has chosen.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) language: String,
+    /// Only an archive of the whole chat has these fields.
+    #[serde(flatten)]
+    pub(crate) personal: super::personal::Personal,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::bots::{BotCommand, BotCommands};
 use super::is_zero;
+use super::personal::{Section, SectionChange};
+use crate::domain::emoji::LOGO;
 use crate::domain::{Index, TokenId};
 
 /// The longest name of a team.
@@ -52,6 +54,9 @@ pub(crate) enum Marking {
 pub(crate) struct Card {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) status: String,
+    /// When the status ends, in milliseconds since 1970. Only a card on its way to a client has this field.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) status_until: u64,
     /// The number of a file, or 0.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) photo: Index,
@@ -72,12 +77,15 @@ pub(crate) struct QuietHours {
     pub(crate) zone: String,
 }
 
-/// PROFILE: the parts of a [`Card`] that change, and the languages, which only the account itself sees.
+/// PROFILE: the parts of a [`Card`] that change, and the languages and sections, which only the account itself sees.
 /// An empty text, 0, and hours that end as they begin remove a part.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct CardChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) status: Option<String>,
+    /// How long this `status` lasts. With 0 it has no end.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) status_lasts_ms: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) photo: Option<Index>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,12 +98,16 @@ pub(crate) struct CardChange {
     /// That of the language that the person's browser prefers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) browser_language: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) section: Option<SectionChange>,
 }
 
 impl CardChange {
     /// Whether it has something that needs version 0.8.
-    pub(crate) fn chooses_language(&self) -> bool {
+    pub(crate) fn needs_rules_0_8(&self) -> bool {
         self.language.as_ref().is_some_and(|tag| !tag.is_empty())
+            || self.status_lasts_ms > 0
+            || self.section.is_some()
     }
 }
 
@@ -118,6 +130,10 @@ pub(crate) enum TeamChange {
     /// Makes an upload the picture of an emoji. The file 0 removes it.
     Emoji {
         name: String,
+        file: Index,
+    },
+    /// Makes an upload the team's logo. The file 0 removes it. The log has this request as an emoji with the name [`LOGO`].
+    Logo {
         file: Index,
     },
     /// Sets whom `@name` mentions. Without members the group ends.
@@ -153,7 +169,8 @@ impl TeamChange {
 
     /// Whether version 0.7 cannot read it.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
-        matches!(self, Self::Language { .. } | Self::LinkPreviews { .. })
+        matches!(self, Self::Emoji { name, .. } if name == LOGO)
+            || matches!(self, Self::Logo { .. } | Self::Language { .. } | Self::LinkPreviews { .. })
     }
 
     /// Whether it concerns everybody, at all sites.
@@ -211,6 +228,9 @@ pub(crate) struct HomeAnswer {
     pub(crate) team: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) team_language: String,
+    /// The path of the team's logo, relative to the page.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) logo: String,
     /// The file of each of the team's emoji.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) emoji: BTreeMap<String, Index>,
@@ -230,6 +250,9 @@ pub(crate) struct HomeAnswer {
     /// That of its browser, or an empty text. Absent while the chat does not store it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) browser_language: Option<String>,
+    /// The sections of the account's sidebar, in their order. Absent unless all servers can store them, and the end of a status.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) sections: Option<Vec<Section>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) saved: Vec<Index>,
     /// Whether the account follows the thread of the request.

@@ -101,6 +101,8 @@ pub(crate) enum ImportItem {
     Change(super::home::TeamChange),
     /// An account, and a timer of it. It is added once.
     Timer(String, super::timer::Timer),
+    /// An account, with its status and its sections. Each is added once, if the account lacks it.
+    Personal(String, super::personal::Personal),
 }
 
 /// The name under which an import reserves the pictures of emoji. It needs no account.
@@ -122,10 +124,12 @@ impl ImportItem {
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
-    /// Whether it is a [late](ImportedPost::late) post, or has a language or the preview of a link, which need version 0.8.
+    /// Whether it needs version 0.8: a [late](ImportedPost::late) post, the preview of a link, a language, a logo, a status or sections.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
         matches!(self, Self::Post(post) if post.late || post.link_preview.is_some())
             || matches!(self, Self::Timer(_, timer) if timer.link_preview.is_some())
+            || matches!(self, Self::Personal(..))
+            || matches!(self, Self::Emoji(name, _) if name == crate::domain::emoji::LOGO)
             || matches!(self, Self::Person(person) if !person.language.is_empty())
             || matches!(self, Self::Change(change) if change.needs_rules_0_8())
     }
@@ -139,6 +143,7 @@ impl ImportItem {
                 | Self::Emoji(..)
                 | Self::Change(_)
                 | Self::Timer(..)
+                | Self::Personal(..)
         )
     }
 
@@ -150,6 +155,7 @@ impl ImportItem {
             | Self::Team(_)
             | Self::Emoji(..)
             | Self::Change(_)
+            | Self::Personal(..)
             | Self::Timer(..) => true,
             Self::Post(post) => post.pinned || post.in_room,
             Self::Person(_) | Self::Room(_) | Self::File(..) => false,

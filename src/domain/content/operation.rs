@@ -41,6 +41,9 @@ pub(crate) struct Operation {
     /// The language of the team, for the page of an invitation.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team_language: String,
+    /// The path of the team's logo, for the login page and the installed app.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) logo: String,
     /// For the page: whether a password for a free name creates an account.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_registration_open: bool,

@@ -85,6 +85,7 @@ impl ReplicatedStorage {
         } else {
             self.route(entry, before_ms)
         };
+        self.move_statuses_back(before_ms);
         self.files.expire(self.now.removal_ms());
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.

@@ -15,6 +15,7 @@ use crate::domain::content::archive::{
 };
 use crate::domain::content::import::{Readers, RoomRights};
 use crate::domain::content::login::Passwords;
+use crate::domain::content::personal::Personal;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{Rule, SharedFile};
 use crate::domain::ids::partners;
@@ -100,6 +101,7 @@ impl Archivist<'_> {
             id: id.into(),
             display_name: it.display_name.clone(),
             language: it.language.clone(),
+            personal: Personal::default(),
             role: it.role,
             restricted: it.is_restricted,
             disabled: it.is_disabled,
@@ -112,6 +114,17 @@ impl Archivist<'_> {
                 .map(|own| own.email.as_str().into())
                 .unwrap_or_default(),
         })
+    }
+
+    /// The status and the sections of the account `id`.
+    pub(crate) fn personal(self, id: &str) -> Personal {
+        let Some(account) = self.0.people.account(id) else { return Personal::default() };
+        let timed_status = account.timed_status.as_deref().cloned();
+        Personal {
+            status: account.card.as_ref().map(|card| card.status.clone()).unwrap_or_default(),
+            timed_status: timed_status.filter(|status| self.0.now.removal_ms() < status.until_ms),
+            sections: self.0.rights().readable_sections(id),
+        }
     }
 
     /// What the chat and these `people` and `rooms` have, and an archive lacks.

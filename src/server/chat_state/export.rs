@@ -68,6 +68,10 @@ impl Exporter<'_> {
             write(json!({ "second_factor": true }));
         }
         account.card.iter().for_each(|card| write(json!({ "profile": card })));
+        account.timed_status.iter().for_each(|status| write(json!({ "timed_status": status })));
+        for section in self.0.rights().readable_sections(name) {
+            write(json!({ "section": section }));
+        }
         for (group, _) in self.0.people.groups().iter().filter(|it| it.1.contains(name)) {
             write(json!({ "group": group }));
         }

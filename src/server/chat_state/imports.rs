@@ -491,6 +491,9 @@ impl ReplicatedStorage {
             I::Timer(user, it) => {
                 (Ok(imports.import_timer(&mut self.edit_marks(), &user, it)), Effect::Noted)
             }
+            I::Personal(user, personal) => {
+                (imports.import_personal(&mut self.edit_people(), &user, personal), Effect::Noted)
+            }
             I::Post(it) => {
                 (imports.import_post(&mut self.edit_messages(), it, seq), Effect::Stored)
             }

@@ -104,7 +104,7 @@ impl Overview<'_> {
             C::Login(LoginEntry::Settle { .. }) => is_0_4 || is_0_8,
             C::Topic(_) => (is_0_4 || is_0_8) && KeyedId::parse(&entry.message_id).is_some(),
             C::Certificate(_) | C::Login(_) | C::Delivered(_) => is_0_4 || is_0_6,
-            C::Profile(change) => is_0_4 || is_0_8 && change.chooses_language(),
+            C::Profile(change) => is_0_4 || is_0_8 && change.needs_rules_0_8(),
             C::Pin(_) | C::Mark(_) | C::Rules(_) => is_0_4,
             C::Audit(_) | C::Enrol(_) | C::Settings(_) => is_0_4,
             C::Delete(_) | C::React(_) | C::Forget(_) | C::Erase(_) => is_keyed,

@@ -117,6 +117,8 @@ impl ReplicatedStorage {
         Ok(())
     }
 
+    pub(super) fn publish_people(&mut self, _names: &[String]) {}
+
     pub(super) fn route(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
         self.carry_out(entry, before_ms)
     }

@@ -29,6 +29,7 @@
 //! * a file that a repeated [import](super::imports) adds, and the return of a restored first site
 //! * at a site, a room that becomes private, and a join, an invitation or a repeat while that member's removal is in the outbox
 //! * a [language](super::people::languages) that a person or an admin chooses
+//! * a section of a sidebar, a status with an end or from an import, and the team's logo
 //!
 //! A new chat starts with the newest of these entries that all its founders know. They have the message id [`FOUNDING_ID`].
 

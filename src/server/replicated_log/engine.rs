@@ -362,6 +362,7 @@ impl Engine for LogEngine {
         status.operation.clock_jump = self.clock_jump(core);
         status.operation.team = self.storage.people.team_name().into();
         status.operation.team_language = self.storage.people.team_language().into();
+        status.operation.logo = self.storage.files.logo_path();
         status.operation.unreadable_entries = self.storage.unreadable_entries;
         status.logins = Some(self.logins.status());
         status.sign_on = self.services.sign_on.status(core);

@@ -1,8 +1,10 @@
 //! The team's own emoji. Each is a file with a name, so it is replicated, backed up and erased like any other. It uses nobody's quota.
+//! The team's logo is one of these files, under the name [`LOGO`].
 
 use super::{Files, KnownFile, Owner};
 use crate::domain::Index;
-use crate::domain::emoji::{OWN_MAX, PICTURE_BYTES_MAX};
+use crate::domain::content::FileHash;
+use crate::domain::emoji::{LOGO, LOGO_PATH, OWN_MAX, PICTURE_BYTES_MAX};
 use crate::domain::refusal_text::sentence;
 use crate::server::chat_state::{Denial, People};
 
@@ -11,11 +13,13 @@ pub(super) const KEY: (Option<Index>, u64) = (Some(Index::MAX), 1);
 
 const NO_PICTURE: Denial =
     Denial::Forbidden(sentence!("an emoji is a PNG, GIF, JPEG or WebP picture of at most 512 KiB"));
+const NO_LOGO: Denial =
+    Denial::Forbidden(sentence!("a logo is a PNG, GIF, JPEG or WebP picture of at most 512 KiB"));
 const TOO_MANY: Denial =
     Denial::Forbidden(sentence!("a team has at most 2,000 emoji; remove one first"));
 
 impl Files {
-    /// The name and the file of each.
+    /// The name and the file of each, and of the logo.
     pub(crate) fn emoji(&self) -> impl Iterator<Item = (&String, Index)> {
         self.by_owner.range((KEY, 0)..).filter_map(|(_, number)| match &self.file(*number)?.owner {
             Owner::Emoji(name) => Some((name, *number)),
@@ -25,6 +29,17 @@ impl Files {
 
     pub(crate) fn emoji_named(&self, name: &str) -> Option<Index> {
         self.emoji().find(|it| it.0 == name).map(|it| it.1)
+    }
+
+    /// The number and the hash of the team's logo.
+    pub(crate) fn logo(&self) -> Option<(Index, FileHash)> {
+        let number = self.emoji_named(LOGO)?;
+        Some((number, self.file(number)?.hash?))
+    }
+
+    /// The path of the logo, or an empty text. It needs no login, and changes with the picture.
+    pub(crate) fn logo_path(&self) -> String {
+        self.logo().map(|(_, hash)| format!("{LOGO_PATH}{hash}")).unwrap_or_default()
     }
 
     /// Keeps the upload `number` of `user` as the emoji `name`.
@@ -37,7 +52,7 @@ impl Files {
     ) -> Result<(), Denial> {
         let shared = &self.upload_of(people, user, number).ok_or(Denial::NoFile)?.shared;
         if shared.media.is_none() || shared.upload.size > PICTURE_BYTES_MAX {
-            return Err(NO_PICTURE);
+            return Err(if name == LOGO { NO_LOGO } else { NO_PICTURE });
         }
         if self.emoji().filter(|it| it.0 != name).count() >= OWN_MAX {
             return Err(TOO_MANY);

@@ -1,9 +1,11 @@
-//! Imports groups, the meeting service, the team's language and timers. Each has a key, so that a repeated import brings back nothing that has ended here.
+//! Imports groups, the meeting service, the team's language, timers, statuses and sections. Each has a key, so that a repeated import brings back nothing that has ended here.
 
 use super::Imports;
-use crate::domain::content::home::TeamChange;
+use crate::domain::content::home::{CardChange, TeamChange};
+use crate::domain::content::personal::{Personal, TimedStatus};
 use crate::domain::content::timer::Timer;
-use crate::server::chat_state::{MarkEditor, People};
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::{Denial, MarkEditor, Noted, People, PeopleEditor};
 
 impl Imports {
     pub(super) fn import_change(&mut self, people: &mut People, change: TeamChange) -> bool {
@@ -26,6 +28,38 @@ impl Imports {
             }
             _ => false,
         }
+    }
+
+    pub(super) fn import_personal(
+        &mut self,
+        editor: &mut PeopleEditor,
+        user: &str,
+        Personal { status, timed_status, sections }: Personal,
+    ) -> Noted {
+        let (now, Ok(account)) = (editor.now, editor.people.account_mut(user)) else {
+            return Err(Denial::NoAccount);
+        };
+        if !now.has_rules(V0_8) || !self.extras.insert(format!("personal {}", account.since)) {
+            return Ok(false);
+        }
+        if account.sections().is_empty() {
+            account.set_sections(sections);
+        }
+        if account.card_at(now.ms).is_none_or(|card| card.status.is_empty()) {
+            let (status, status_lasts_ms) = match timed_status {
+                // The end stays, unless the clock of the export was ahead.
+                Some(TimedStatus { text, set_ms, until_ms }) if until_ms > now.ms.max(set_ms) => {
+                    (text, until_ms - now.ms.max(set_ms))
+                }
+                _ => (status, 0),
+            };
+            let status = Some(status);
+            editor.change_card(
+                user,
+                CardChange { status, status_lasts_ms, ..CardChange::default() },
+            )?;
+        }
+        Ok(true)
     }
 
     pub(super) fn import_timer(

@@ -23,6 +23,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::bots::Delivery;
 use crate::domain::content::home::Card;
 use crate::domain::content::login::Meaning;
+use crate::domain::content::personal::{Section, TimedStatus};
 use crate::domain::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
 };
@@ -71,6 +72,12 @@ pub struct Account {
     tokens: BTreeMap<TokenId, Box<KnownToken>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) card: Option<std::sync::Arc<Card>>,
+    /// It takes the place of the status in the `card`. [`Self::card_at`] says whether it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) timed_status: Option<Box<TimedStatus>>,
+    /// A snapshot shares them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) sections: Option<std::sync::Arc<[Section]>>,
     /// How its owner is shown; empty for the user name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) display_name: String,
@@ -180,6 +187,8 @@ impl Account {
             password_since: since,
             tokens,
             card: None,
+            timed_status: None,
+            sections: None,
             display_name: String::new(),
             language: String::new(),
             browser_language: String::new(),

@@ -8,7 +8,9 @@ use jiff::tz::TimeZone;
 use super::People;
 use crate::domain::Message;
 use crate::domain::content::home::{Card, CardChange, QuietHours};
+use crate::domain::content::personal::TimedStatus;
 use crate::domain::content::{Naming, Role};
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
 /// The largest photo, in bytes. A page loads dozens.
@@ -28,7 +30,7 @@ fn covers(QuietHours { from, to, zone }: &QuietHours, ms: u64) -> Option<bool> {
 }
 
 impl People {
-    /// The card of `user`, unless it is empty.
+    /// The stored card of `user`, unless it is empty. Clients get [`Account::card_at`](super::accounts::Account::card_at).
     pub(crate) fn card(&self, user: &str) -> Option<&Arc<Card>> {
         self.account(user)?.card.as_ref()
     }
@@ -66,7 +68,11 @@ impl PeopleEditor<'_> {
     }
 
     /// Applies a PROFILE.
-    pub(crate) fn change_card(&mut self, user: &str, change: CardChange) -> Noted {
+    pub(crate) fn change_card(&mut self, user: &str, mut change: CardChange) -> Noted {
+        let (now, has_rules) = (self.now, self.now.has_rules(V0_8));
+        let section = change.section.take().filter(|_| has_rules);
+        let sections =
+            section.map(|change| self.rights().changed_sections(user, change)).transpose()?;
         let old = self.people.card(user).map(|card| Card::clone(card)).unwrap_or_default();
         let photo = change.photo.unwrap_or(old.photo);
         if photo != old.photo {
@@ -75,21 +81,28 @@ impl PeopleEditor<'_> {
             }
             self.files.remove(old.photo);
         }
-        let has_new_language = self
-            .people
-            .accounts
-            .get_mut(user)
-            .ok_or(Denial::NoAccount)?
-            .change_languages(&change, self.now);
+        let account = self.people.accounts.get_mut(user).ok_or(Denial::NoAccount)?;
+        let mut is_news = account.change_languages(&change, now);
+        if let Some(sections) = sections {
+            is_news |= sections != account.sections();
+            account.set_sections(sections);
+        }
+        if let Some(text) = &mut change.status {
+            let timed = (has_rules && change.status_lasts_ms > 0 && !text.is_empty())
+                .then(|| TimedStatus::new(std::mem::take(text), now, change.status_lasts_ms));
+            is_news |= account.timed_status.as_deref() != timed.as_ref();
+            account.timed_status = timed.map(Box::new);
+        }
         let card = Card {
             photo,
             status: change.status.unwrap_or(old.status),
+            status_until: 0,
             quiet_until: change.quiet_until.unwrap_or(old.quiet_until),
             quiet_hours: change.quiet_hours.or(old.quiet_hours).filter(|it| it.from != it.to),
         };
-        let known = &mut self.people.accounts.get_mut(user).ok_or(Denial::NoAccount)?.card;
+        let known = &mut account.card;
         Ok(std::mem::replace(known, (card != Card::default()).then(|| card.into())) != *known
-            || has_new_language)
+            || is_news)
     }
 }
 

@@ -20,7 +20,9 @@ pub(super) mod languages;
 mod mentions;
 pub(super) mod organisation;
 mod renaming;
+mod sections;
 pub mod sessions;
+mod timed_status;
 
 /// See the module.
 #[derive(Clone, Debug, Default)]

@@ -11,7 +11,8 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::Role;
 use crate::domain::content::bots::BotCommands;
 use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
-use crate::domain::{Message, TokenId};
+use crate::domain::emoji::LOGO;
+use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
@@ -98,6 +99,20 @@ impl People {
 }
 
 impl PeopleEditor<'_> {
+    /// Makes the upload `file` of `user` the emoji `name`, or removes the emoji. Returns the act for the audit trail.
+    fn change_emoji(&mut self, user: &str, name: &str, file: Index) -> Result<String, Denial> {
+        if file == 0 {
+            self.files.set_emoji(name, 0);
+        } else {
+            self.files.add_emoji(self.people, user, name, file)?;
+        }
+        Ok(match file {
+            _ if name == LOGO => "changed the team's logo".into(),
+            0 => format!("removed the emoji :{name}:"),
+            _ => format!("added the emoji :{name}:"),
+        })
+    }
+
     /// Applies a TEAM of the session `id`.
     pub(crate) fn change_team(&mut self, entry: &Message, change: TeamChange, id: &str) -> Noted {
         if change.needs_migration() && !self.now.has_rules(V0_5)
@@ -113,14 +128,8 @@ impl PeopleEditor<'_> {
                 self.people.name_team(name);
                 "named the team".into()
             }
-            TeamChange::Emoji { name, file: 0 } => {
-                self.files.set_emoji(&name, 0);
-                format!("removed the emoji :{name}:")
-            }
-            TeamChange::Emoji { name, file } => {
-                self.files.add_emoji(self.people, &entry.sender_id, &name, file)?;
-                format!("added the emoji :{name}:")
-            }
+            TeamChange::Emoji { name, file } => self.change_emoji(&entry.sender_id, &name, file)?,
+            TeamChange::Logo { file } => self.change_emoji(&entry.sender_id, LOGO, file)?,
             TeamChange::Group { name, members } => {
                 let count = members.len();
                 self.people.change_group(&name, members)?;

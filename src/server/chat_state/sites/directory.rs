@@ -113,13 +113,13 @@ impl Value {
     }
 
     pub(super) fn has_fields_0_8(&self) -> bool {
-        matches!(self, Self::Person(person) if !person.left.is_empty())
+        matches!(self, Self::Person(person) if !person.left.is_empty() || person.timed_status.is_some())
             || matches!(self, Self::Rules(rules) if !rules.kept.is_empty())
     }
 
     fn drop_fields_0_8(&mut self) {
         match self {
-            Self::Person(person) => person.left.clear(),
+            Self::Person(person) => (person.left, person.timed_status) = Default::default(),
             Self::Rules(rules) => rules.kept.clear(),
             _ => {}
         }

@@ -211,7 +211,7 @@ impl SiteEntry {
     }
 
     /// Whether the first site resumes after a restore, a [member's leaving may cross a room's closing](leaving), or an account
-    /// arrives that has chosen a language. The preview of a link needs these rules, too.
+    /// arrives that has a language, sections or a status with an end. The preview of a link needs these rules, too.
     pub(super) fn needs_rules_0_8(&self, sites: &Sites) -> bool {
         match &self.change {
             Change::Turn(Turn::Resume(_)) => {
@@ -226,7 +226,7 @@ impl SiteEntry {
             Change::Record(_, record) => record.value.has_fields_0_8(),
             Change::Parcel(parcel) => {
                 parcel.has_link_preview()
-                    || parcel.logins.as_ref().is_some_and(|account| !account.language.is_empty())
+                    || parcel.logins.as_ref().is_some_and(|account| account.needs_rules_0_8())
             }
             _ => false,
         }

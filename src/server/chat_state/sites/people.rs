@@ -13,6 +13,7 @@ use super::withdrawal::Withdrawal;
 use super::{Notice, Sites, Stamp};
 use crate::domain::content::Role;
 use crate::domain::content::home::Card;
+use crate::domain::content::personal::TimedStatus;
 use crate::domain::ids::partners;
 use crate::domain::provider;
 use crate::domain::{Kind, Message};
@@ -31,6 +32,8 @@ pub(crate) struct Person {
     display_name: String,
     /// Without the number of the photo.
     card: Card,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) timed_status: Option<Box<TimedStatus>>,
     pub(crate) photo: Option<FileCopy>,
     away: String,
     pub(super) rooms: BTreeSet<String>,
@@ -119,6 +122,7 @@ impl Publisher<'_> {
                 is_disabled: account.is_disabled,
                 display_name: account.display_name.clone(),
                 card: Card { photo: 0, ..account.card.as_deref().cloned().unwrap_or_default() },
+                timed_status: account.timed_status.clone(),
                 photo: self.files.photo_of(self.people, name),
                 away: self.marks.user_notes(name).map(|it| it.away.clone()).unwrap_or_default(),
                 kicks: rooms.iter().filter(|_| merges).filter_map(kick).collect(),
@@ -183,6 +187,13 @@ impl Rights<'_> {
 }
 
 impl ReplicatedStorage {
+    /// Updates the records of these accounts.
+    pub(in crate::server::chat_state) fn publish_people(&mut self, names: &[String]) {
+        if !self.sites.is_empty() {
+            names.iter().for_each(|name| self.publisher().publish_person(name));
+        }
+    }
+
     pub(super) fn install_person(&mut self, name: &str, person: &Person) {
         let former = self.people.account(name).cloned();
         let mut account =
@@ -203,6 +214,7 @@ impl ReplicatedStorage {
             ..person.card.clone()
         };
         account.card = (card != Card::default()).then(|| Arc::new(card));
+        account.timed_status.clone_from(&person.timed_status);
         match self.people.account_mut(name) {
             Ok(known) => *known = account,
             Err(_) => self.edit_people().add_account(name, account, ""),

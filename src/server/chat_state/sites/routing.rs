@@ -351,7 +351,9 @@ impl Router<'_> {
         let subject = match item {
             ImportItem::Person(it) if !it.exists => return self.to_new_person(&it.name),
             ImportItem::Room(it) if let Route::Home(room) = self.to_room(&it.name) => Some(room),
-            ImportItem::Timer(user, _) => Some(Class::Person.of(user)),
+            ImportItem::Timer(user, _) | ImportItem::Personal(user, _) => {
+                Some(Class::Person.of(user))
+            }
             ImportItem::Change(_) | ImportItem::Team(_) | ImportItem::Emoji(..) => {
                 Some(Class::Team.of(""))
             }

@@ -86,6 +86,25 @@ fn languages_need_the_rules_of_0_8_and_are_in_snapshots_until_an_erasure() {
 }
 
 #[test]
+fn sections_and_the_end_of_a_status_need_the_rules_of_0_8_and_go_with_an_erasure() {
+    let count = |state: &ReplicatedStorage| {
+        let snapshot = String::from_utf8(state.to_snapshot()).unwrap();
+        ["Projects", "timed_status"].map(|word| snapshot.matches(word).count())
+    };
+    let section = json!({"kind": "add", "id": "a", "name": "Projects"});
+    let profile = json!({"section": section, "status": "out", "status_lasts_ms": 9000});
+    let mut state = with_bob(true);
+    for (rules, expected) in [("MIGRATE", 0), ("RULES_0_7", 0), ("RULES_0_8", 1)] {
+        append(&mut state, (rules, "", ""), json!({}));
+        append(&mut state, ("PROFILE", "bob", rules), profile.clone());
+        append(&mut state, ("NOOP", "n1", ""), json!({}));
+        assert_eq!(count(&state), [expected; 2], "{rules}");
+    }
+    append(&mut state, ("ACCOUNT", "", "a"), json!({"kind": "erase", "name": "bob"}));
+    assert_eq!(count(&state), [0, 0]);
+}
+
+#[test]
 fn erased_reactions_pass_through_a_snapshot() {
     let mut state = with_bob(true);
     append(&mut state, ("REACT", "bob", "r"), json!({"index": 3, "emoji": "🎉"}));

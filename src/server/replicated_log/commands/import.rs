@@ -15,7 +15,7 @@ use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN,
 use crate::domain::content::Profile;
 use crate::domain::content::home::TEAM_BYTES_MAX;
 use crate::domain::content::import::{Fact, FoundPost, Import, ImportItem, Readers, Survey};
-use crate::domain::emoji::own_name;
+use crate::domain::emoji::{LOGO, own_name};
 use crate::domain::ids::partners;
 use crate::domain::input::language::check_tag;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -234,7 +234,8 @@ fn is_valid(item: &ImportItem) -> bool {
         ImportItem::Room(it) => is_source(&it.source),
         ImportItem::File(..) | ImportItem::Outline(..) | ImportItem::Limit(..) => true,
         ImportItem::Team(name) => name.len() <= TEAM_BYTES_MAX,
-        ImportItem::Emoji(name, _) => own_name(name).as_ref() == Some(name),
+        ImportItem::Personal(_, personal) => personal.is_valid(),
+        ImportItem::Emoji(name, _) => name == LOGO || own_name(name).as_ref() == Some(name),
         ImportItem::Change(change) => {
             super::organisation::tidied(change.clone(), "").as_ref() == Ok(change)
         }

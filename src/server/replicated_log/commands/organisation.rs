@@ -1,4 +1,4 @@
-//! TEAM: an admin names the team, or manages its language, emoji, groups, meeting service, slash commands and invitations for many. Whether it is one is decided when the entry is applied.
+//! TEAM: an admin names the team, or manages its language, logo, emoji, groups, meeting service, slash commands and invitations for many. Whether it is one is decided when the entry is applied.
 
 use super::person::one_line;
 use super::{
@@ -9,7 +9,7 @@ use crate::domain::content::ClientJoin;
 use crate::domain::content::bots::{BUILT_IN_COMMANDS, BotCommand};
 use crate::domain::content::home::{TEAM_BYTES_MAX, TeamChange};
 use crate::domain::content::login::Passwords;
-use crate::domain::emoji::own_name;
+use crate::domain::emoji::{LOGO, own_name};
 use crate::domain::ids::Name;
 use crate::domain::input::{address::meeting_url, keyword, language::check_tag};
 use crate::domain::mentions::{CHANNEL, HERE};
@@ -61,19 +61,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
             return Err(RefusalText::fixed(NO_PASSWORDS).invalid(&msg.message_id).into());
         }
-        TeamChange::Emoji { name, file } => {
-            let storage = &engine.storage;
-
-            let upload = storage.files.upload_of(&storage.people, request.user, file);
-            if upload.is_some_and(|it| !files::is_durable(engine, it)) {
-                return Err(not_ready(&msg.message_id, "a majority does not have the picture yet"));
-            }
-            TeamChange::Emoji {
-                name: own_name(&name)
-                    .ok_or_else(|| RefusalText::fixed(EMOJI_NAME).invalid(&msg.message_id))?,
-                file,
-            }
-        }
+        TeamChange::Logo { file } => TeamChange::Emoji { name: LOGO.into(), file },
+        TeamChange::Emoji { name, file } => TeamChange::Emoji {
+            name: own_name(&name)
+                .ok_or_else(|| RefusalText::fixed(EMOJI_NAME).invalid(&msg.message_id))?,
+            file,
+        },
         TeamChange::Command { name, command: BotCommand { bot, hint } } => {
             must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
             let hint = one_line(msg, "a hint", &hint, HINT_BYTES_MAX)?;
@@ -83,6 +76,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         change => tidied(change, &msg.message_id)?,
     };
+    if let TeamChange::Emoji { file, .. } = change
+        && let Some(upload) =
+            engine.storage.files.upload_of(&engine.storage.people, request.user, file)
+        && !files::is_durable(engine, upload)
+    {
+        return Err(not_ready(&msg.message_id, "a majority does not have the picture yet"));
+    }
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
     }

@@ -1,4 +1,4 @@
-//! PROFILE: an account sets its status, its photo, its quiet times or its language. Others learn of all but the language with its [presence](super::queries::hints).
+//! PROFILE: an account sets its status, its photo, its quiet times, its language or its sections. Others learn of the first three with its [presence](super::queries::hints).
 
 use super::person::one_line;
 use super::{
@@ -6,17 +6,20 @@ use super::{
     must_have_account,
 };
 use crate::domain::content::home::CardChange;
+use crate::domain::content::personal::{
+    SECTION_ID_BYTES_MAX, SECTION_NAME_BYTES_MAX, STATUS_BYTES_MAX, STATUS_DAYS_MAX, STATUS_MS_MAX,
+    SectionAction, SectionChange, is_section_id,
+};
+use crate::domain::ids::partners;
 use crate::domain::input::language::check_tag;
 use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::chat_state::people::cards::zone_named;
 use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::core::{Request, not_ready};
 
-/// The longest status, in bytes.
-const STATUS_BYTES_MAX: usize = 200;
 const DAY_MINUTES: u16 = 24 * 60;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
@@ -43,6 +46,15 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut change: CardChange = parse(msg)?;
     change.status =
         change.status.map(|it| one_line(msg, "a status", &it, STATUS_BYTES_MAX)).transpose()?;
+    if change.status.as_ref().is_some_and(String::is_empty) {
+        change.status_lasts_ms = 0;
+    } else if change.status_lasts_ms > 0 && change.status.is_none() {
+        return Err(invalid(msg, "content.status_lasts_ms needs a status").into());
+    } else if change.status_lasts_ms > STATUS_MS_MAX {
+        let text = text!("a status must end within {count} days", count = STATUS_DAYS_MAX);
+        return Err(text.invalid(&msg.message_id).into());
+    }
+    change.section.iter_mut().try_for_each(|section| tidy_section(msg, section))?;
     if let Some(hours) = &mut change.quiet_hours {
         if hours.from == hours.to {
             hours.zone.clear();
@@ -55,7 +67,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     for tag in change.language.iter().chain(&change.browser_language) {
         check_tag(tag).map_err(|reason| invalid(msg, &reason))?;
     }
-    if change.chooses_language() {
+    if change.needs_rules_0_8() {
         engine.must_take_languages(msg)?;
     }
     let upload = change.photo.and_then(|number| {
@@ -65,6 +77,32 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(not_ready(&msg.message_id, "a majority does not have the photo yet"));
     }
     engine.submit_note(core, request, request.entry(&change), 1)
+}
+
+/// Checks a change of a section, and gives its name the form in which it is stored.
+fn tidy_section(msg: &Message, SectionChange { id, action }: &mut SectionChange) -> Handled {
+    let check_section_id = |id: &str, may_be_empty: bool| {
+        let reason =
+            format!("the id of a section has 1 to {SECTION_ID_BYTES_MAX} letters and digits");
+        let is_valid = is_section_id(id) || may_be_empty && id.is_empty();
+        is_valid.then_some(()).ok_or_else(|| invalid(msg, &reason))
+    };
+    check_section_id(id, matches!(action, SectionAction::Put { .. }))?;
+    match action {
+        SectionAction::Add { name } | SectionAction::Rename { name } => {
+            *name = one_line(msg, "a section's name", name, SECTION_NAME_BYTES_MAX)?;
+            if name.is_empty() {
+                return Err(text!("a section needs a name").invalid(&msg.message_id).into());
+            }
+        }
+        SectionAction::Move { before } => check_section_id(before, true)?,
+        SectionAction::Put { room_id } => {
+            let names = partners(room_id).map_or([&**room_id; 2], Into::into);
+            names.into_iter().try_for_each(|name| check_name(msg, "room name", name))?;
+        }
+        SectionAction::Collapse { .. } | SectionAction::Remove => {}
+    }
+    Ok(())
 }
 
 /// Tells the devices of the sender to ask for HOME again.

@@ -170,7 +170,7 @@ fn hint_of(storage: &ReplicatedStorage, core: &Core, user: &str, step: &Step) ->
         || core.presence.is_connected(user);
     let away = is_online
         .then(|| storage.user_notes(user).map(|notes| notes.away.clone()).unwrap_or_default());
-    (away, storage.people.card(user).cloned())
+    (away, storage.account(user).and_then(|account| account.card_at(step.wall_ms)))
 }
 
 fn add(hints: &mut Hints, name: &str, (away, card): Hint) {

@@ -5,6 +5,7 @@ use super::{Core, Handled, LogEngine, Request};
 use crate::domain::Index;
 use crate::domain::content::home::{Card, HomeAnswer, HomeRequest};
 use crate::domain::content::{HistoryPage, InboxRequest, Role};
+use crate::domain::emoji::LOGO;
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
@@ -19,18 +20,28 @@ use crate::server::replicated_log::notices::send_messages;
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 20;
 
-/// A guest without an account is told only the name, the language and the emoji of the team.
+/// A guest without an account is told only the name, the language, the logo and the emoji of the team.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     let (HomeRequest { thread, link, emoji }, storage) = (parse(msg)?, &engine.storage);
     let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
     home.team_language = storage.people.team_language().into();
+    home.logo = storage.files.logo_path();
     home.has_quotations = engine.takes_quotations();
     if emoji {
-        home.emoji = storage.files.emoji().map(|(name, file)| (name.clone(), file)).collect();
+        home.emoji = storage
+            .files
+            .emoji()
+            .filter(|(name, _)| *name != LOGO)
+            .map(|(name, file)| (name.clone(), file))
+            .collect();
     }
     if let Some(account) = storage.account(user).filter(|_| storage.is_logged_in(session, user)) {
-        home.card = account.card.as_deref().map_or_else(Card::default, Card::clone);
+        home.card =
+            account.card_at(step.wall_ms).as_deref().map_or_else(Card::default, Card::clone);
+        home.sections = engine.takes_languages().then(|| storage.rights().readable_sections(user));
+        let placed = account.sections().iter().map(|section| 1 + section.rooms.len());
+        core.charge_told(conn, placed.sum(), step);
         home.language = engine.takes_languages().then(|| account.language.clone());
         home.browser_language =
             storage.now.has_rules(V0_8).then(|| account.browser_language.clone());

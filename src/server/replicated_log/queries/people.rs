@@ -108,8 +108,7 @@ fn page_of<'a>(
         name: name.clone(),
         display_name: account.display_name.clone(),
         status: account
-            .card
-            .as_ref()
+            .card_at(request.step.wall_ms)
             .filter(|_| is_told)
             .map(|it| it.status.clone())
             .unwrap_or_default(),

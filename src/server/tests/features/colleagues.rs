@@ -8,6 +8,7 @@ mod messages;
 mod moving;
 mod names;
 mod people;
+mod personal;
 mod push;
 mod reach;
 mod rooms;

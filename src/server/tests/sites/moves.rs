@@ -55,6 +55,34 @@ fn a_person_takes_logins_marks_and_private_rooms_along() {
 }
 
 #[test]
+fn a_person_takes_sections_along_and_a_status_ends_at_all_sites() {
+    let mut world = World::team(1, 0);
+    for section in [
+        json!({"kind": "add", "id": "a", "name": "Work"}),
+        json!({"kind": "put", "id": "a", "room_id": "lobby"}),
+    ] {
+        world.done("bob", "PROFILE", "", json!({ "section": section }));
+    }
+    world.done("bob", "PROFILE", "", json!({"status": "out", "status_lasts_ms": 30_000}));
+    world.agree();
+    send(&mut world, "person:bob", "s0");
+    world.until("the old home has let go", |world| {
+        world.state(1).account("bob").unwrap().sections().is_empty()
+    });
+    world.people.insert("bob".into(), Person::new(0, "bob"));
+    let home = world.done("bob", "HOME", "", json!({}))["content"].clone();
+    assert_eq!(home["sections"], json!([{"id": "a", "name": "Work", "rooms": ["lobby"]}]));
+    assert!(world.state(2).account("bob").unwrap().sections().is_empty());
+    for status in [json!("out"), Value::Null] {
+        for reader in ["ann", "cem"] {
+            let found = world.done(reader, "PEOPLE", "", json!({"names": ["bob"]}));
+            assert_eq!(found["content"]["people"][0]["status"], status);
+        }
+        world.advance(30_000);
+    }
+}
+
+#[test]
 fn a_room_moves_through_a_crash_at_any_point_while_all_write() {
     let (mut world, mut count) = (World::team(1, 0), 1);
     for round in 0..12 {

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use super::Shell;
 use crate::domain::content::{FileSynced, media_of};
+use crate::domain::emoji::LOGO_PATH;
 use crate::domain::refusal_text::sentence;
 use crate::domain::ticket::{IMPORTER, Ticket};
 use crate::domain::{Index, Key};
@@ -178,6 +179,9 @@ impl Files for FileService<'_> {
     }
 
     fn download(&self, path: &str) -> Result<Download, Refused> {
+        if let Some(hash) = path.strip_prefix('/').and_then(|path| path.strip_prefix(LOGO_PATH)) {
+            return self.logo(hash);
+        }
         let (ticket, name) = self.ticket(path)?;
         let (file, holder) = (self.number_in(ticket), ticket.holder);
         let _held = self.hold(file);
@@ -217,6 +221,16 @@ impl Files for FileService<'_> {
 }
 
 impl FileService<'_> {
+    /// The team's logo, if it has this `hash`. The login page shows the logo, so it needs no ticket.
+    fn logo(&self, hash: &str) -> Result<Download, Refused> {
+        let logo = self.look(|engine, _| engine.storage.files.logo());
+        let id = logo.filter(|(_, known)| known.to_string() == hash).ok_or_else(gone)?;
+        let _held = self.hold(id.0);
+        let file = self.mend(id, Reach::AllSites).then(|| self.folder.open(id).ok()).flatten();
+        let lacking = || (503, "No server that can be reached has the logo now.".to_string());
+        Ok(Download { file: file.ok_or_else(lacking)?, hash: id.1, name: "logo".into() })
+    }
+
     /// Reads the node under its lock.
     fn look<R>(&self, look: impl FnOnce(&LogEngine, &Core) -> R) -> R {
         self.shell.with_engine(|engine, core| look(engine, core))

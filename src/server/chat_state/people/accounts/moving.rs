@@ -9,6 +9,11 @@ use crate::server::chat_state::Now;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_8};
 
 impl Account {
+    /// Whether it has something that its owner has chosen, and that version 0.7 would drop.
+    pub(crate) fn needs_rules_0_8(&self) -> bool {
+        !self.language.is_empty() || self.sections.is_some() || self.timed_status.is_some()
+    }
+
     /// Takes the logins that it had at its `former` home, by the entry that is being applied.
     pub(crate) fn take_logins(&mut self, mut former: Self, now: Now) {
         if let Some(mailbox) = &mut former.mail {
@@ -16,6 +21,7 @@ impl Account {
         }
         if !now.has_rules(V0_8) {
             (former.language, former.browser_language) = Default::default();
+            (former.sections, former.timed_status) = Default::default();
         }
         let Self { since, role, is_restricted, is_disabled, card, display_name, .. } = self.clone();
         let keys = former.keys.without_indexes();
@@ -39,7 +45,7 @@ impl Account {
     /// Ends its logins by the entry `seq`, because it has moved. The ids of its tokens stay, so that their holders learn where it is.
     pub(crate) fn give_up_logins(&mut self, seq: Index) {
         (self.verifier, self.factor, self.mail, self.keys) = Default::default();
-        (self.language, self.browser_language) = Default::default();
+        (self.language, self.browser_language, self.sections) = Default::default();
         (self.password_since, self.has_moved) = (seq, true);
     }
 

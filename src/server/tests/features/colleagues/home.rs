@@ -58,7 +58,7 @@ fn each_command_refuses_a_user_without_the_right() {
     }
     assert_eq!(
         team.done(&bob, "HOME", "", json!({})),
-        json!({"team": "", "is_new": true, "card": {}, "language": "", "has_quotations": true})
+        json!({"team": "", "is_new": true, "card": {}, "language": "", "sections": [], "has_quotations": true})
     );
 
     let secret = team.say(&alice, "alice+carol", "psst");
