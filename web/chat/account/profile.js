@@ -3,8 +3,9 @@
 import { Sheet, button, choice, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
-import { home, minuteOf } from "../model/home.js";
+import { home, minuteOf, statusTextOf } from "../model/home.js";
 import { people } from "../model/people.js";
+import { endFields } from "./status_end.js";
 import { displayNameIn } from "./user_name.js";
 import { squareOf } from "../files/pictures.js";
 import { ask, chat } from "../model/state.js";
@@ -42,14 +43,16 @@ function photoForm() {
 /** @param {string} me */
 function profileForm(me) {
   const display = element("input", { name: "display", dir: "auto", autocomplete: "off", value: people.accounts.get(me)?.display_name ?? "", placeholder: me });
-  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: home.card.status ?? "", placeholder: t("What are you doing?") });
+  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: statusTextOf(me), placeholder: t("What are you doing?") });
   let savedName = display.value;
-  const fields = [labelled(t("Display name of {{user}}", { user: `@${me}` }), display), home.isKept ? labelled(t("Status"), status) : ""];
+  const end = home.sections && endFields(status.value ? home.card.status_until : undefined);
+  const fields = [labelled(t("Display name of {{user}}", { user: `@${me}` }), display), home.isKept ? labelled(t("Status"), status) : "", ...(end?.fields ?? [])];
   return form({ name: "profile", verb: t("Save"), className: "primary" }, fields, async () => {
     const name = displayNameIn(display);
+    const lastsMs = status.value.trim() ? end?.lastsMs() : 0;
     if (name !== savedName) await ask("PERSON", { user: me, display_name: name });
     savedName = name;
-    if (home.isKept) await ask("PROFILE", { status: await withEmoji(status.value) });
+    if (home.isKept) await ask("PROFILE", { status: await withEmoji(status.value), status_lasts_ms: lastsMs });
     return t("Your profile is saved.");
   });
 }

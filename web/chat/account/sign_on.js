@@ -2,7 +2,8 @@
 //
 // The provider returns to the page itself, which the service worker serves while its server is dead. Any server then finishes the login.
 
-import { learnTeam } from "../model/home.js";
+import { learnTeam, teamName } from "../model/home.js";
+import { drawLogo } from "../widgets/logo.js";
 import { ALL, keepForAll, ofAll } from "../model/memory.js";
 import { HOME } from "../session/dial.js";
 import { randomHex } from "../session/session_state.js";
@@ -144,11 +145,13 @@ let offers = 0;
 export async function offerSignOn(link) {
   offers += 1;
   const mine = offers;
+  drawLogo();
   showWays(ofAll().signOn, link);
   const { code, sign_on: ways, servers, node, address, operation } = await askAnyServer({ type: "STATUS" });
-  if (operation?.team) {
-    learnTeam(operation.team);
-    $("welcome-title").textContent = operation.team;
+  if (operation) {
+    learnTeam(operation);
+    drawLogo();
+    $("welcome-title").textContent = teamName();
   }
   if (code || mine !== offers || !(ways || ofAll().signOn)) return;
   // This server may be dead when the browser returns.

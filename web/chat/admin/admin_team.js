@@ -1,6 +1,7 @@
 // The view in which an admin names the team and its meeting service, and manages the invitation links for many.
 
 import { languageOptions } from "../account/language_choice.js";
+import { logoForm } from "./admin_logo.js";
 import { chatUrl } from "../model/chat_url.js";
 import { previewsForm } from "./admin_previews.js";
 import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
@@ -56,7 +57,7 @@ function languageForm(tag) {
 
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
-  const { team, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews } = await ask("HOME");
+  const { team, logo, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -70,8 +71,8 @@ export async function teamView(admin) {
   });
   return [
     namingForm(team),
-    // While an older server is a member, no account has a language, and the team cannot have one.
-    ...(ownLanguage === undefined ? [] : [languageForm(teamLanguage)]),
+    // While an older server is a member, no account has a language, and the team can have neither a language nor a logo.
+    ...(ownLanguage === undefined ? [] : [logoForm(logo), languageForm(teamLanguage)]),
     form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
     ...(hasPreviews === undefined ? [] : [previewsForm(hasPreviews)]),
     element("h3", {}, t("One invitation link for many")),

@@ -99,6 +99,7 @@ const SENTENCES = {
   "changed the team's language": (values) => tParts("{{actor}} changed the team’s language", values),
   "turned previews of links on": (values) => tParts("{{actor}} turned previews of links on", values),
   "turned previews of links off": (values) => tParts("{{actor}} turned previews of links off", values),
+  "changed the team's logo": (values) => tParts("{{actor}} changed the team’s logo", values),
   "added the emoji {emoji}": (values) => tParts("{{actor}} added the emoji {{emoji}}", values),
   "removed the emoji {emoji}": (values) => tParts("{{actor}} removed the emoji {{emoji}}", values),
   "set the members of the group {group} ({number})": (values) => tParts("{{actor}} set the members of the group {{group}} ({{number}})", values),

@@ -1,7 +1,7 @@
 // One message as an element: its sender, its text, its state, its reactions, and the line that leads to its thread.
 
 import { callIn, callView, isRecent } from "./calls.js";
-import { cardOf, home } from "../model/home.js";
+import { home, statusTextOf } from "../model/home.js";
 import { formatNames, formatNumber, t, tc, tn } from "../text/language.js";
 import { dress } from "../widgets/faces.js";
 import { pictureOf } from "../widgets/own_emoji.js";
@@ -61,8 +61,9 @@ export class MessageView {
     this.name = element("b");
     this.name.dataset.person = message.sender;
     this.mark = element("span", { className: "standing" });
+    this.status = element("small", { className: "status", dir: "auto" });
     this.body = element("div", { className: "body", dir: "auto" });
-    this.head = element("p", { className: "head" }, this.name, this.mark, " ", element("time", labelsOf(at)));
+    this.head = element("p", { className: "head" }, this.name, this.mark, this.status, " ", element("time", labelsOf(at)));
     this.node = element("li", { className: "message", tabIndex: -1 }, this.head, this.body);
     this.node.dataset.key = message.key;
   }
@@ -75,7 +76,9 @@ export class MessageView {
     const unread = room.threads.get(seq);
     const name = nameOf(sender);
     const state = isMine && text !== null ? this.hooks.stateOf(message) : "";
-    const title = `@${sender} ${cardOf(sender).status ?? ""}`.trim();
+    const status = statusTextOf(sender);
+    const title = `@${sender} ${status}`.trim();
+    if (this.#differs("status", status)) Object.assign(this.status, { textContent: status, title: status });
     if (this.#differs("name", name, title)) Object.assign(this.name, { textContent: name, title });
     if (this.#differs("mark", markOf(sender))) this.mark.textContent = markOf(sender);
     dress(this.node, sender);

@@ -9,7 +9,7 @@ import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
 import { t, tc } from "../text/language.js";
 import { MORNING_HOUR } from "../text/reminders.js";
-import { shortTime } from "../text/times.js";
+import { localTime, shortTime } from "../text/times.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { suggest } from "../widgets/suggestions.js";
@@ -53,9 +53,6 @@ const TIME_LABELS = {
   "Monday morning": t("Monday morning"),
   "": t("At this time"),
 };
-
-/** @param {number} ms @returns {string} the value of a field for the local date and time */
-const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
 
 /** @param {number | undefined} at @param {string} usual the choice without a time */
 function timeFields(at, usual) {

@@ -1,15 +1,19 @@
 // What the account has made its own, and the name of its team. The servers say when to ask again.
 
 import { chatNow } from "../session/chat_time.js";
-import { keepForAll, ofAll } from "./memory.js";
+import { keepForAll, keepForUser, ofAll, ofUser } from "./memory.js";
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
 import { t } from "../text/language.js";
 
 /**
  * @typedef {{from: number, to: number, zone: string}} Hours in minutes after midnight
- * @typedef {{status?: string, photo?: number, quiet_until?: number, quiet_hours?: Hours}} Card
+ * @typedef {{status?: string, status_until?: number, photo?: number, quiet_until?: number, quiet_hours?: Hours}} Card
+ * @typedef {{id: string, name: string, collapsed?: boolean, rooms?: string[]}} Section
  */
+
+// A timer of the browser cannot wait for months.
+const WAIT_MS_MAX = 3_600_000;
 
 const fresh = () => ({
   /** Whether the user has pins, marks and a profile. That needs an account, and version 0.4 on all servers. */
@@ -25,6 +29,10 @@ const fresh = () => ({
   version: 0,
   /** @type {string} */
   team: ofAll().team ?? "",
+  /** The path of the team's logo, or an empty text. @type {string} */
+  logo: ofAll().logo ?? "",
+  /** The user's own sections. Undefined unless the servers store sections and the end of a status. @type {Section[] | undefined} */
+  sections: undefined,
   /** The file of each of the team's emoji, by its :name:. It is another map after each change. @type {Map<string, number>} */
   emoji: new Map(),
   /** The members of each named group. It is another map after each change. @type {Map<string, string[]>} */
@@ -44,17 +52,22 @@ const fresh = () => ({
 
 export const home = fresh();
 
-/** @param {string} team its name */
-export function learnTeam(team) {
-  if (team !== home.team) keepForAll({ team });
-  home.team = team;
+/** @param {{team?: string, logo?: string}} facts of HOME or STATUS */
+export function learnTeam({ team = "", logo = "" }) {
+  if (team !== home.team || logo !== home.logo) keepForAll({ team, logo });
+  Object.assign(home, { team, logo });
 }
 
 async function load() {
   const answer = chat.session?.design === "ring" ? undefined : await ask("HOME", { emoji: true }).catch(() => undefined);
   if (!answer) return;
-  const { team, card, saved, groups = {}, meeting = "" } = answer;
-  learnTeam(team);
+  const { card, saved, sections, groups = {}, meeting = "" } = answer;
+  learnTeam(answer);
+  home.sections = sections;
+  const user = chat.session?.name;
+  if (user && (sections?.length || ofUser(user).sections)) keepForUser(user, { sections });
+  // The servers report the end of another person's status, but not that of the user's own.
+  if (card.status_until) home.refresher.soon(Math.min(Math.max(card.status_until - chatNow(), 1000), WAIT_MS_MAX));
   if (home.version === 0) home.onFirstAnswer?.(answer);
   Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
@@ -100,5 +113,11 @@ export function isQuiet({ quiet_until: until = 0, quiet_hours: hours }) {
 /** @param {string} name @returns {Card} */
 export const cardOf = (name) => (name === chat.session?.name ? home.card : (chat.members?.cardOf(name) ?? {}));
 
+/** The text of a user's status, unless it has ended. @param {string} name */
+export function statusTextOf(name) {
+  const { status = "", status_until: until = Infinity } = cardOf(name);
+  return chatNow() < until ? status : "";
+}
+
 /** The status of a user, and whether the user wants quiet. @param {string} name */
-export const statusOf = (name) => [isQuiet(cardOf(name)) && t("Do not disturb"), cardOf(name).status].filter(Boolean).join(" · ");
+export const statusOf = (name) => [isQuiet(cardOf(name)) && t("Do not disturb"), statusTextOf(name)].filter(Boolean).join(" · ");

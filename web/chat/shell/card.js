@@ -1,10 +1,11 @@
 // The card of a person or of a named group. A click on any element with `data-person` opens it.
 
-import { cardOf, home, statusOf } from "../model/home.js";
+import { cardOf, home, statusOf, statusTextOf } from "../model/home.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { formatNames, language, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
+import { shortTime } from "../text/times.js";
 import { hint, menuButtons, openMenu } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { faceOf } from "../widgets/faces.js";
@@ -26,13 +27,19 @@ function localTimeOf(name) {
   }
 }
 
+/** The status of a person, with its end. @param {string} name */
+function fullStatusOf(name) {
+  const until = statusTextOf(name) && cardOf(name).status_until;
+  return until ? `${isolated(statusOf(name))} · ${t("Until {{time}}", { time: shortTime(until) })}` : statusOf(name);
+}
+
 /** @param {string} name @returns {string[]} the lines of the card */
 function linesOf(name) {
   const members = home.groups.get(name);
   if (members) return [`@${name}`, tn("{{count}} member", "{{count}} members", { count: members.length }), formatNames(members.map((one) => isolated(nameOf(one))))];
   const groups = [...home.groups].filter(([, users]) => users.includes(name)).map(([group]) => `@${group}`);
   const notes = notesOf({ ...people.accounts.get(name), name, online: chat.members?.isOnline(name) });
-  return [nameOf(name), groups.length > 0 ? `${notes} · ${t("in {{groups}}", { groups: formatNames(groups) })}` : notes, statusOf(name), localTimeOf(name)];
+  return [nameOf(name), groups.length > 0 ? `${notes} · ${t("in {{groups}}", { groups: formatNames(groups) })}` : notes, fullStatusOf(name), localTimeOf(name)];
 }
 
 /** @param {string} name @param {Element} anchor */

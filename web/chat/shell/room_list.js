@@ -3,11 +3,20 @@
 import { changed, chat } from "../model/state.js";
 import { draftsOf } from "../model/drafts.js";
 import { keepForUser, ofUser } from "../model/memory.js";
+import { home, statusTextOf } from "../model/home.js";
+import { changeSection, sectionsOf } from "../model/sections.js";
+import { tried } from "../messages/marking.js";
+import { OWN_KEY, offerDragging } from "./section_dragging.js";
+import { showSectionMenu } from "./section_menus.js";
 import { dress } from "../widgets/faces.js";
 import { $, element, icon, place } from "../widgets/dom.js";
 import { formatNumber, t, tc, tn } from "../text/language.js";
 
 const links = new Map();
+/** The headings of the user's own sections, by their ids. @type {Map<string, HTMLElement>} */
+const ownHeadings = new Map();
+/** The ids of the rooms that were listed in the last frame. @type {Set<string>} */
+let listed = new Set();
 let shownRoom = null;
 
 // The classes that give the name of a room its sign.
@@ -26,7 +35,7 @@ function heading(key, title, add) {
     changed();
   };
   const row = element("li", { className: "section" }, element("h3", {}, fold), add ?? "");
-  row.dataset.key = key;
+  row.dataset.key = row.dataset.under = key;
   return row;
 }
 
@@ -36,31 +45,77 @@ export const addRoom = plus("add-room", t("Join or make a room"));
 export const addConversation = plus("show-people", t("Write to one or several people"));
 const HEADINGS = [heading("Favourites", t("Favourites")), heading("Rooms", t("Rooms"), addRoom), heading("Conversations", t("Conversations"), addConversation)];
 
+offerDragging($("rooms"));
+
+/** @param {string} id of a section */
+function newOwnHeading(id) {
+  const fold = element("button", { type: "button" }, element("bdi"), icon("down"));
+  fold.onclick = () => {
+    const section = sectionsOf(chat.session.name).find((known) => known.id === id);
+    if (!section) return;
+    // The sidebar does not wait for the servers.
+    section.collapsed = !section.collapsed;
+    changed();
+    tried(changeSection({ kind: "collapse", id, collapsed: section.collapsed }));
+  };
+  const menu = element("button", { type: "button", name: "section-menu", aria: { haspopup: "dialog" }, onclick: () => showSectionMenu(id, menu) }, icon("others"));
+  const row = element("li", { className: "section own", draggable: true }, element("h3", {}, fold), menu);
+  row.dataset.key = row.dataset.under = OWN_KEY + id;
+  return row;
+}
+
+/** @param {import("../model/home.js").Section} section */
+function ownHeading({ id, name, collapsed }) {
+  const row = ownHeadings.get(id) ?? newOwnHeading(id);
+  ownHeadings.set(id, row);
+  const [fold, menu] = row.querySelectorAll("button");
+  fold.ariaExpanded = String(!collapsed);
+  if (fold.textContent !== name) {
+    fold.firstChild.textContent = name;
+    menu.ariaLabel = menu.title = t("Options for the section {{name}}", { name });
+  }
+  return row;
+}
+
+/** The servers leave a room out of its section while the user may not read it. So a room that returns needs a new answer. */
+function noteListed(rooms, sections) {
+  const ids = rooms.filter((room) => room.listing).map((room) => room.id);
+  if (sections.length > 0 && listed.size > 0 && ids.some((id) => !listed.has(id))) home.refresher.soon();
+  listed = new Set(ids);
+}
+
 export function clearRooms() {
+  ownHeadings.clear();
+  listed.clear();
   links.clear();
   shownRoom = null;
   $("rooms").replaceChildren();
 }
 
 export function showRooms(rooms, present) {
-  const parts = HEADINGS.map((one) => [one]);
+  const sections = sectionsOf(present.me);
+  noteListed(rooms, sections);
+  const [parts, ownParts] = [HEADINGS, sections.map(ownHeading)].map((headings) => headings.map((one) => [one]));
+  const ownPartOf = new Map(sections.flatMap(({ rooms: ids = [] }, position) => ids.map((id) => [id, ownParts[position]])));
   const folded = foldedOf(present.me);
   for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.dataset.key));
   // That of a thread is under room/root.
   const drafts = new Set(draftsOf(present.me).map((key) => key.split("/")[0]));
   for (const room of rooms) {
     if (!links.has(room.id)) {
-      const face = room.isPrivate ? [element("i", { className: "face" })] : [];
+      const face = room.isPrivate ? [element("i", { className: "face" }), element("small", { className: "status", dir: "auto" })] : [];
       links.set(room.id, element("li", {}, element("a", { href: `#${room.id}` }, element("span"), ...face, icon("edit"), element("span", { className: "count" }))));
     }
     showRoom(links.get(room.id).firstChild, room, room === present, room !== present && drafts.has(room.id));
-    const part = parts[room.isFavourite ? 0 : 1 + room.isConversation];
+    const part = room.isFavourite ? parts[0] : (ownPartOf.get(room.id) ?? parts[1 + room.isConversation]);
     part.push(links.get(room.id));
+    const { under } = part[0].dataset;
+    if (part.at(-1).dataset.under !== under) Object.assign(part.at(-1).dataset, { under, room: room.id });
     part.at(-1).hidden = room !== present && !room.hasNews && part[0].querySelector("button").ariaExpanded === "false";
   }
   HEADINGS[0].hidden = parts[0].length === 1;
   HEADINGS[2].hidden = chat.session.design === "ring";
-  place($("rooms"), parts.flat());
+  place($("rooms"), [parts[0], ...ownParts, ...parts.slice(1)].flat());
   if (present === shownRoom) return;
   shownRoom = present;
   links.get(present.id).scrollIntoView({ block: "nearest" });
@@ -72,10 +127,12 @@ function showRoom(link, room, isPresent, hasDraft) {
     dress(link.children[1], room.name);
     link.children[1].classList.toggle("online", chat.members.isOnline(room.name) || room.members.has(room.name));
   }
+  const status = room.isPrivate && !room.isNotes ? statusTextOf(room.name) : "";
   const isMuted = room.notify === "nothing";
   const [unread, replies] = isMuted ? [0, 0] : [room.unread, room.unreadReplies];
   const says = [
     label,
+    status,
     room.isLocked && tc("room", "private"),
     room.isArchived && tc("room", "archived"),
     room.waitsFor && t("waits for the site {{site}}", { site: room.waitsFor }),
@@ -95,6 +152,7 @@ function showRoom(link, room, isPresent, hasDraft) {
   link.classList.toggle("mentioned", mentions > 0);
   link.ariaCurrent = isPresent ? "page" : null;
   link.firstChild.textContent = label;
+  if (room.isPrivate) link.children[2].textContent = status;
   link.lastChild.textContent = badgeOf(room, unread, replies);
   link.ariaLabel = link.title = says;
 }

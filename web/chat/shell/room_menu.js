@@ -14,6 +14,8 @@ import { ask, chat, isModerator } from "../model/state.js";
 import { t, tc } from "../text/language.js";
 import { formatted } from "../text/formatted.js";
 import { isolated } from "../text/text.js";
+import { mayMove } from "../model/sections.js";
+import { showMoveMenu } from "./section_menus.js";
 import { showWriters } from "./writers.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../widgets/dialog.js").Item} Item */
@@ -73,6 +75,7 @@ export function showRoomMenu(room) {
         home.isKept && !room.held && ["files", t("Files"), () => showFiles(room)],
         (mayEdit || maySetTopic) && ["edit", mayEdit ? t("Edit title and topic") : t("Set the topic"), () => showEditor(room, mayEdit, maySetTopic)],
         home.isKept && !room.isVisited && ["favourite", room.isFavourite ? t("Remove from favourites") : t("Add to favourites"), () => mark(room.id, "favourite", 0, room.isFavourite)],
+        mayMove(room) && ["move", t("Move to a section"), () => showMoveMenu(room, $("title"))],
       ),
       ...(room.listing && !room.isVisited ? [labelled(t("Notify me of"), notify)] : []),
     ],

@@ -8,6 +8,7 @@ import { home, statusOf, teamName } from "../model/home.js";
 import { forgetReadOut, showTitle } from "./attention.js";
 import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
+import { drawLogo } from "../widgets/logo.js";
 import { showGreeting } from "./greeting.js";
 import { t, tn } from "../text/language.js";
 import { withoutStyles } from "../text/irc_styles.js";
@@ -62,6 +63,7 @@ function showTalk() {
 function showPlaces(inboxBadge, rooms) {
   const { session, roster, role } = chat;
   write("cluster", teamName());
+  drawLogo();
   $("show-later").hidden = $("send-later").hidden = !home.isKept;
   $("show-inbox").hidden = !roster.isKept;
   $("get-account").hidden = roster.isKept !== false || session.hasAccount || Boolean(session.password);

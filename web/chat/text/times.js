@@ -32,6 +32,9 @@ export const fullTime = (ms) => known.full.format(ms);
 // The date and the time, in few letters.
 export const shortTime = (ms) => known.short.format(ms);
 
+/** @param {number} ms @returns {string} the value of a field for the local date and time */
+export const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+
 // The number of the local day of `ms`.
 export const dayOf = (ms) => Math.floor((ms - new Date(ms).getTimezoneOffset() * 60_000) / DAY_MS);
 

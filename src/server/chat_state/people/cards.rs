@@ -71,8 +71,9 @@ impl PeopleEditor<'_> {
     pub(crate) fn change_card(&mut self, user: &str, mut change: CardChange) -> Noted {
         let (now, has_rules) = (self.now, self.now.has_rules(V0_8));
         let section = change.section.take().filter(|_| has_rules);
-        let sections =
-            section.map(|change| self.rights().changed_sections(user, change)).transpose()?;
+        let sections = section
+            .map(|change| self.edit_rooms().rights().changed_sections(user, change))
+            .transpose()?;
         let old = self.people.card(user).map(|card| Card::clone(card)).unwrap_or_default();
         let photo = change.photo.unwrap_or(old.photo);
         if photo != old.photo {

@@ -134,6 +134,7 @@ impl Watching {
 
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;
+    let step = &engine.clocks.corrected(step);
     let (storage, watching) = (&engine.storage, &mut engine.listeners.watching);
     must_have_account(storage, request)?;
     let Watched { names } = parse(msg)?;

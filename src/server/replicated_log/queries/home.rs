@@ -37,8 +37,10 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             .collect();
     }
     if let Some(account) = storage.account(user).filter(|_| storage.is_logged_in(session, user)) {
-        home.card =
-            account.card_at(step.wall_ms).as_deref().map_or_else(Card::default, Card::clone);
+        home.card = account
+            .card_at(engine.clocks.corrected(step).wall_ms)
+            .as_deref()
+            .map_or_else(Card::default, Card::clone);
         home.sections = engine.takes_languages().then(|| storage.rights().readable_sections(user));
         let placed = account.sections().iter().map(|section| 1 + section.rooms.len());
         core.charge_told(conn, placed.sum(), step);

@@ -25,11 +25,11 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         Some(names) if names.len() > PAGE_PEOPLE => {
             return Err(invalid(msg, &format!("ask for at most {PAGE_PEOPLE} names")).into());
         }
-        Some(names) => page_of(storage, core, request, with_accounts(storage, names), PAGE_PEOPLE),
+        Some(names) => page_of(engine, core, request, with_accounts(storage, names), PAGE_PEOPLE),
         None if is_colleague(storage, request) => {
             let all =
                 storage.accounts_after(asked.after.as_deref().unwrap_or_default(), usize::MAX);
-            page_of(storage, core, request, all, PAGE_PEOPLE)
+            page_of(engine, core, request, all, PAGE_PEOPLE)
         }
         None => return Err(Denial::needs(Role::Member).of(msg).into()),
     };
@@ -52,11 +52,11 @@ pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) 
         && (is_colleague(storage, request) || storage.people.is_restricted(user))
     {
         let all = storage.accounts_after(&after, usize::MAX);
-        page_of(storage, core, request, all.filter(is_wanted), PAGE_MEMBERS)
+        page_of(engine, core, request, all.filter(is_wanted), PAGE_MEMBERS)
     } else if !room_id.is_empty() && engine.may_know(core, Reader::Session(session), room_id) {
         let members = storage.rights().members(room_id);
         let later = with_accounts(storage, members.after(&after));
-        let mut page = page_of(storage, core, request, later.filter(is_wanted), PAGE_MEMBERS);
+        let mut page = page_of(engine, core, request, later.filter(is_wanted), PAGE_MEMBERS);
         if after.is_empty() {
             let present =
                 core.presence.sessions_in(room_id).take(SESSIONS_SEARCHED).map(|it| &it.1.user);
@@ -95,12 +95,13 @@ fn with_accounts<'a>(
 
 /// The first `most` of `accounts` that the sender of `request` may know, as it may see them.
 fn page_of<'a>(
-    storage: &ReplicatedStorage,
+    engine: &LogEngine,
     core: &Core,
     request: Request,
     accounts: impl Iterator<Item = (&'a String, &'a Account)>,
     most: usize,
 ) -> People {
+    let (storage, now_ms) = (&engine.storage, engine.clocks.corrected(request.step).wall_ms);
     let is_told = is_colleague(storage, request);
     let known =
         accounts.filter(|(name, _)| is_told || storage.rights().may_know_user(request.user, name));
@@ -108,7 +109,7 @@ fn page_of<'a>(
         name: name.clone(),
         display_name: account.display_name.clone(),
         status: account
-            .card_at(request.step.wall_ms)
+            .card_at(now_ms)
             .filter(|_| is_told)
             .map(|it| it.status.clone())
             .unwrap_or_default(),
