@@ -1,0 +1,143 @@
+"""The user's own sections in the sidebar, a status that ends, and the team's logo."""
+
+import unittest
+
+from tests.harness.browser import ENTER, IS_CHROMIUM, PASSWORD, Case
+from tests.harness.servers import ROOT, Client
+
+DOWN = "\ue015"
+ROWS = "return [...document.querySelectorAll('#rooms li:not([hidden])')].map((row) => row.querySelector('h3, span').textContent)"
+CENTRE = "const {x, y, width, height} = document.querySelector(arguments[0]).getBoundingClientRect(); return [x + width / 2, y + height / 2].map(Math.round)"
+# The device's clock is a year behind.
+WRONG_CLOCK = "{ const real = Date.now; Date.now = () => real() - 365 * 86400000 }"
+
+
+def row(room):
+    return f"#rooms a[href='#{room}']"
+
+
+def expect_rows(page, *rows):
+    page.until(f"the sidebar has {rows}", lambda: page.js(ROWS) == list(rows))
+
+
+def drag(page, source, target):
+    (x, y), (to_x, to_y) = page.js(CENTRE, source), page.js(CENTRE, target)
+    moves = [{"type": "pointerMove", "x": x, "y": y, "duration": 0} for x, y in ((x, y), (x + 9, y), (to_x + 9, to_y), (to_x, to_y))]
+    steps = [moves[0], {"type": "pointerDown", "button": 0}, *moves[1:], {"type": "pointerUp", "button": 0}]
+    page.call("/actions", {"actions": [{"type": "pointer", "id": "mouse", "parameters": {"pointerType": "mouse"}, "actions": steps}]})
+
+
+def move_to_new_section(page, name):
+    """Moves the open room."""
+    for selector in ("#room-menu", ".menu [name=move]", ".menu [name=new-section]"):
+        page.click(selector)
+    page.type("form[name=section] input", name + ENTER)
+    page.until("the dialog has closed", lambda: not page.shows("form[name=section]"))
+
+
+def set_status(page, text, ends):
+    """`ends` is a value of the select, such as m30."""
+    page.own_menu("#show-profile")
+    page.wait_for("[name=status]")
+    page.js("document.querySelector('[name=status]').value = arguments[0]", text)
+    page.click(f"[name=ends] [value={ends}]")
+    page.click("form[name=profile] .primary")
+    page.wait_for("form[name=profile] .outcome", "saved")
+
+
+@unittest.skipUnless(IS_CHROMIUM, "drags with the mouse, and sets the clock through DevTools")
+class Personal(Case):
+    def setUp(self):
+        self.chat = self.cluster(["127.0.0.1"])
+        self.chat.add_user("ann", PASSWORD, "--role", "admin")
+        self.chat.add_user("bob", PASSWORD)
+        self.ann, self.bob = (self.enterContext(Client(self.chat.servers[0], name, PASSWORD)) for name in ("ann", "bob"))
+        for room in ("lobby", "plans"):
+            self.ann.ask("FOLLOW", room_id=room, content={})
+        self.bob.say("hello", "ann+bob")
+        self.bob.say("good morning")
+
+    def page(self, script=""):
+        page = self.browser("about:blank")
+        page.devtools("Page.addScriptToEvaluateOnNewDocument", source=script)
+        page.go(self.chat.url() + "#lobby")
+        page.log_in("ann", PASSWORD)
+        page.wait_for("#show-later")
+        return page
+
+    def test_sections_follow_the_mouse_the_keyboard_and_another_device(self):
+        page = self.page()
+        move_to_new_section(page, "<b>Work</b>")
+        expect_rows(page, "<b>Work</b>", "lobby", "Rooms", "plans", "Conversations", "bob")
+        self.ann.ask("PROFILE", content={"section": {"kind": "add", "id": "b", "name": "People"}})
+        page.wait_for("#rooms", "People")
+        drag(page, row("ann+bob"), "[data-key='own:b']")
+        expect_rows(page, "<b>Work</b>", "lobby", "People", "bob", "Rooms", "plans", "Conversations")
+        drag(page, "[data-key='own:b']", row("lobby"))
+        expect_rows(page, "People", "bob", "<b>Work</b>", "lobby", "Rooms", "plans", "Conversations")
+
+        page.type("[data-key='own:b'] [name=section-menu]", ENTER)
+        page.wait_for(".menu [name=down]")
+        page.press(DOWN + ENTER)
+        expect_rows(page, "<b>Work</b>", "lobby", "People", "bob", "Rooms", "plans", "Conversations")
+        page.type("[name=section-menu]", ENTER)
+        page.click(".menu [name=rename]")
+        page.js("document.querySelector('form[name=section] input').value = ''")
+        page.type("form[name=section] input", "Work" + ENTER)
+        page.wait_for("#rooms", "Work")
+        expect_rows(page, "Work", "lobby", "People", "bob", "Rooms", "plans", "Conversations")
+        drag(page, row("plans"), "[data-key='own:b']")
+        expect_rows(page, "Work", "lobby", "People", "plans", "bob", "Rooms", "Conversations")
+        page.picture("sections")
+
+        # A collapsed section still shows what is unread.
+        page.click("[data-key='own:b'] h3 button")
+        page.until("the servers know", lambda: self.ann.ask("HOME")["content"]["sections"][1].get("collapsed"))
+        page.reload()
+        expect_rows(page, "Work", "lobby", "People", "bob", "Rooms", "Conversations")
+        page.wait_for("#show-later")
+        drag(page, row("lobby"), "[data-key=Rooms]")
+        expect_rows(page, "Work", "People", "bob", "Rooms", "lobby", "Conversations")
+        page.type("[data-key='own:b'] [name=section-menu]", ENTER)
+        page.click(".menu [name=delete]")
+        page.click(".question .danger")
+        expect_rows(page, "Work", "Rooms", "lobby", "plans", "Conversations", "bob")
+
+    def test_a_status_shows_beside_the_name_until_its_end_whatever_the_device_clock_says(self):
+        page = self.page(WRONG_CLOCK)
+        self.bob.ask("PROFILE", content={"status": "🥪 At lunch", "status_lasts_ms": 3_600_000})
+        places = (".message .head .status", f"{row('ann+bob')} .status")
+        for place in places:
+            page.wait_for(place, "🥪 At lunch")
+        page.click(".message [data-person=bob]")
+        page.wait_for(".menu .card", "Until")
+        page.picture("status")
+        self.bob.ask("PROFILE", content={"status": "🥪 At lunch", "status_lasts_ms": 1500})
+        page.until("the status has ended", lambda: "lunch" not in "".join(page.texts(", ".join((*places, ".menu .card")))))
+        page.js("document.querySelector('dialog[open]').close()")
+
+        set_status(page, "In a meeting", "chosen")
+        page.picture("status-end")
+        self.bob.say("what is the time?")
+        now_ms = self.bob.ask("HISTORY", room_id="lobby", content={"since": 0})["content"]["messages"][-1]["timestamp"]
+        self.assertAlmostEqual(self.ann.ask("HOME")["content"]["card"]["status_until"], now_ms + 3_600_000, delta=300_000)
+
+    def test_the_logo_is_above_the_sidebar_and_on_the_login_page(self):
+        def expect_logo(where):
+            page.until("the logo is drawn", lambda: page.js("return document.querySelector(arguments[0])?.naturalWidth", f"{where} .team-logo") == 512)
+            self.assertFalse(page.shows(f"{where} .logo"))
+
+        page = self.page()
+        page.click("#show-admin")
+        page.click("#admin nav [name=team]")
+        page.wait_for("form[name=logo]")
+        page.attach(ROOT / "web/chat/icon.svg", "form[name=logo]")
+        page.wait_for("form[name=logo] .outcome", "saved")
+        expect_logo("#rooms-panel")
+        page.picture("logo")
+        page.js("localStorage.clear(); sessionStorage.clear()")
+        page.go("about:blank")
+        page.go(self.chat.url())
+        expect_logo("#welcome")
+        self.assertIn("/files/logo/", page.js("return document.querySelector('[rel=apple-touch-icon]').href"))
+        page.picture("logo-login")
