@@ -26,11 +26,14 @@ def manifest_of(server):
 
 
 class Personal(MachineCase):
-    def chat(self):
-        return self.closing(Cluster(self.folder(), ["127.0.0.1"])).wait()
+    def chat(self, *names):
+        chat = self.closing(Cluster(self.folder(), ["127.0.0.1"])).wait()
+        for name in names:
+            Bot(chat, name)
+        return chat
 
     def client(self, chat, server, name):
-        return self.enterContext(Client(server, name, Bot(chat, name).token, rooms=()))
+        return self.enterContext(Client(server, name, chat.operate("user", "token", name).stdout.strip(), rooms=()))
 
     def set_logo(self, client, server, picture):
         upload = client.ask("UPLOAD", content={"name": "logo", "size": len(picture)})["content"]
@@ -45,7 +48,7 @@ class Personal(MachineCase):
         self.assertEqual((manifest_of(server)["name"], http(server, "GET", f"/{home['logo']}")), ('Tea "Works"', (200, LOGO)))
 
     def test_a_backup_and_an_archive_have_all_of_it(self):
-        chat = self.chat()
+        chat = self.chat("ann", "bob", "cem")
         server = chat.servers[0]
         ann, bob, cem = (self.client(chat, server, name) for name in ("ann", "bob", "cem"))
         chat.operate("user", "role", "ann", "admin")
@@ -80,7 +83,7 @@ class Personal(MachineCase):
         self.assert_has_all(server, self.client(chat.wait(), server, "ann"), until_ms)
 
     def test_only_an_admin_sets_the_logo_and_a_replaced_one_is_gone(self):
-        chat = self.chat()
+        chat = self.chat("ann")
         server = chat.servers[0]
         plain, ann = manifest_of(server), self.client(chat, server, "ann")
         self.assertEqual(plain["name"], "Roundtable")
