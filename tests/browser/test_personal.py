@@ -40,7 +40,7 @@ def set_status(page, text, ends):
     page.own_menu("#show-profile")
     page.wait_for("[name=status]")
     page.js("document.querySelector('[name=status]').value = arguments[0]", text)
-    page.click(f"[name=ends] [value={ends}]")
+    page.js("const select = document.querySelector('[name=ends]'); select.value = arguments[0]; select.dispatchEvent(new Event('input'))", ends)
     page.click("form[name=profile] .primary")
     page.wait_for("form[name=profile] .outcome", "saved")
 
@@ -51,7 +51,7 @@ class Personal(Case):
         self.chat = self.cluster(["127.0.0.1"])
         self.chat.add_user("ann", PASSWORD, "--role", "admin")
         self.chat.add_user("bob", PASSWORD)
-        self.ann, self.bob = (self.enterContext(Client(self.chat.servers[0], name, PASSWORD)) for name in ("ann", "bob"))
+        self.ann, self.bob = (self.enterContext(Client(self.chat.servers[0], name, PASSWORD, ("lobby", "plans"))) for name in ("ann", "bob"))
         for room in ("lobby", "plans"):
             self.ann.ask("FOLLOW", room_id=room, content={})
         self.bob.say("hello", "ann+bob")
