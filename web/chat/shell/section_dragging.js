@@ -18,7 +18,7 @@ function rowAt(target) {
   const row = (target instanceof Element ? target : /** @type {Node} */ (target)?.parentElement)?.closest("li");
   const key = row?.dataset.under;
   if (!row || !key || !home.sections) return undefined;
-  return { room: chat.rooms.get(row.dataset.room), key, id: key.startsWith(OWN_KEY) ? key.slice(OWN_KEY.length) : "" };
+  return { room: chat.rooms.get(row.dataset.room ?? ""), key, id: key.startsWith(OWN_KEY) ? key.slice(OWN_KEY.length) : "" };
 }
 
 /** @param {Row | undefined} row */
