@@ -68,7 +68,7 @@ function pictureButton(shared, ...caption) {
 }
 
 /** @param {SharedFile} shared @param {string} [note] */
-const captionOf = ({ name, size }, note) => [element("bdi", { dir: "ltr" }, name), " ", element("small", {}, note ? `${note} · ${sizeText(size)}` : sizeText(size))];
+const captionOf = ({ name, size }, note) => [element("bdi", { dir: "ltr" }, name), " ", element("small", {}, note ? `${note} · ${sizeText(size).replace(" ", "\u00a0")}` : sizeText(size))];
 
 /** @param {SharedFile} shared @param {string} [note] */
 const fileButton = (shared, note) =>
