@@ -2,7 +2,7 @@
 //!
 //! A file is a stranger's data. So only a picture of a known type is shown, and all else is a download. A recording has its media type,
 //! which the page's players need. With the query `view=pdf`, a PDF is shown, too: its media type and `nosniff` leave it to the browser's
-//! viewer, and the policy gives it no origin and no scripts.
+//! viewer, which keeps a PDF's scripts away from the chat's origin. The policy is a second guard, which Chromium's viewer does not apply.
 //!
 //! The path is the only proof, and no cookie counts. So the pages of the other servers may use it.
 
