@@ -38,7 +38,7 @@ OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
-.PHONY: texts web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
+.PHONY: texts references web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs site site-test
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
@@ -78,6 +78,9 @@ workspace-test: ## the tests in Rust of the laboratory, the manual, the textbook
 # The same tests as `make test` and the three targets above.
 test-rust: ## every test in Rust that is not marked as ignored, with detection of deadlocks
 	$(TEST) --no-fail-fast -- --test-threads $(PROCESS_TESTS)
+
+references: ## write the manual's pages of settings, commands, metrics and limits anew from the code
+	UPDATE_GOLDENFILES=1 $(TEST) --lib --test guide the_generated_page
 
 test-api: build ## the HTTP API of real servers, also with the data of earlier releases
 	$(UNITTEST) tests/api

@@ -2,7 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod command_reference;
 mod commands;
+mod generated;
+mod limits;
 mod links;
 mod outline;
 mod page;

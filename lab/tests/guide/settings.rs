@@ -1,17 +1,13 @@
-//! The tables in `docs/settings.md` are generated from the definitions of the flags. `UPDATE_GOLDENFILES=1` writes them anew.
+//! The tables in `docs/settings.md` are [generated](crate::generated) from the definitions of the flags.
 
 use std::fmt::Write as _;
 
 use clap::Arg;
 use roundtable::cli::args::definition;
 
-use crate::page::{read, root};
+use crate::generated::{assert_ends_with, table_row};
 
-const PAGE: &str = "docs/settings.md";
-/// The rest of the page is generated.
-const MARK: &str = "<!-- generated -->\n";
-
-fn row(arg: &Arg) -> String {
+pub(crate) fn default_and_meaning(arg: &Arg) -> (String, String) {
     let help = arg.get_help().unwrap().to_string();
     let defaults: Vec<_> =
         arg.get_default_values().iter().map(|text| text.to_string_lossy()).collect();
@@ -21,8 +17,7 @@ fn row(arg: &Arg) -> String {
         None if defaults.is_empty() || !arg.get_action().takes_values() => (&*help, String::new()),
         None => (&*help, format!("`{}`", defaults.join(","))),
     };
-    let cells = [&format!("`--{}`", arg.get_long().unwrap()), &default, meaning];
-    format!("| {} |\n", cells.map(|cell| cell.replace('|', "\\|")).join(" | "))
+    (default, meaning.into())
 }
 
 /// One table for each heading of `roundtable server --help`.
@@ -39,19 +34,15 @@ fn tables() -> String {
                 .unwrap();
             last = heading;
         }
-        text += &row(flag);
+        let (default, meaning) = default_and_meaning(flag);
+        text += &table_row([&format!("`--{}`", flag.get_long().unwrap()), &default, &meaning]);
     }
     text
 }
 
 #[test]
-fn the_page_has_every_setting_of_a_server() {
-    let page = read(PAGE);
-    let wanted = [page.split_once(MARK).unwrap().0, MARK, &tables()].concat();
-    assert!(wanted.contains("\n| `--server-timeout-ms` | `"), "{wanted}");
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        std::fs::write(root().join(PAGE), &wanted).unwrap();
-    }
-    let remedy = "UPDATE_GOLDENFILES=1 cargo test --package roundtable-lab --test guide";
-    assert!(read(PAGE) == wanted, "{PAGE} is out of date; run {remedy}");
+fn the_generated_page_has_every_setting_of_a_server() {
+    let tables = tables();
+    assert!(tables.contains("\n| `--server-timeout-ms` | `"), "{tables}");
+    assert_ends_with("docs/settings.md", &tables);
 }
