@@ -1,4 +1,4 @@
-"""Each state of the page on a desktop and a phone, light and dark: `make page-looks`. With PEOPLE=4, `room` is the picture of the manual."""
+"""Each state of the page on a desktop and a phone, light and dark: `make page-looks`."""
 
 import os
 import time
