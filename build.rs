@@ -4,4 +4,5 @@ fn main() {
     for page in ["certificate", "chat", "cluster", "languages"] {
         println!("cargo::rerun-if-changed=web/{page}");
     }
+    println!("cargo::rerun-if-changed=docs/use");
 }

@@ -14,6 +14,7 @@ WORKDIR /build
 COPY Cargo.toml Cargo.lock build.rs ./
 COPY src ./src
 COPY web ./web
+COPY docs/use ./docs/use
 # Named in Cargo.toml, so they have to be there.
 COPY course ./course
 COPY lab ./lab

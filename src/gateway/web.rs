@@ -40,6 +40,7 @@ mod bundle;
 mod certificate;
 mod emoji;
 mod files;
+mod guide;
 pub mod hosts;
 mod manifest;
 mod metrics;

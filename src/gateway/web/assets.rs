@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use super::bundle::bundle;
 use super::emoji;
 use super::files::{self, Contents};
+use super::guide;
 
 static SERVED: LazyLock<Mutex<Served>> =
     LazyLock::new(|| Mutex::new(Served::new(by_path(files::current()))));
@@ -51,7 +52,7 @@ pub(super) struct Facts {
     pub(super) offers_authority: bool,
 }
 
-/// All contents by the path of their URL: the `sources`, which tests import one by one, the bundles of the chat page, and the emoji.
+/// All contents by the path of their URL: the `sources`, which tests import one by one, the bundles of the chat page, the emoji, and the user's guide.
 fn by_path(sources: Contents) -> Contents {
     let parts = |ending| {
         let parts = sources.iter().filter(move |(name, _)| is_part(name) && name.ends_with(ending));
@@ -66,6 +67,7 @@ fn by_path(sources: Contents) -> Contents {
         // It is not below `/chat/`, so the service worker does not fetch it in advance.
         ("/emoji/table.txt".into(), emoji::TABLE.as_bytes().into()),
     ]);
+    all.extend(guide::contents());
     all.extend(sources.into_iter().filter_map(|(name, bytes)| Some((path_of(&name)?, bytes))));
     all
 }

@@ -25,6 +25,7 @@ export function offerOwnMenu({ changePassword, leave }) {
     "show-mail": async () => (await import("../account/account.js")).showMailAndPush(),
     "show-quiet": async () => (await import("../account/profile.js")).showQuietTimes(),
     "show-help": () => showDialog(/** @type {HTMLDialogElement} */ ($("help"))),
+    "show-guide": () => window.open("guide", "_blank", "noopener"),
     leave,
   };
   for (const [id, use] of Object.entries(items)) {
