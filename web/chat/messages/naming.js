@@ -5,7 +5,6 @@ import { ASKED_MAX } from "../model/names.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
 import { typedMentionsIn, wireOf } from "../text/chosen.js";
-import { isInCode } from "../text/editing.js";
 import { t, tn } from "../text/language.js";
 import { folded, hasPart, isName, isolated } from "../text/text.js";
 import { byWords, firstWordOf, fitsOf } from "../text/typed_names.js";
@@ -65,7 +64,7 @@ function searched(word, isAddressee = false) {
 /** The users whom the text before the cursor begins to name. Those in the room come first. @type {import("../widgets/suggestions.js").Source} */
 export async function userNames(before) {
   const [whole, words = ""] = NAMING.exec(before) ?? [];
-  if (whole === undefined || !chat.present || isInCode({ text: before, from: before.length, to: before.length })) return undefined;
+  if (whole === undefined || !chat.present) return undefined;
   const typed = words.toLowerCase();
   const { me, isConversation } = chat.present;
   const members = new Set([...chat.present.members, ...(chat.members?.of(chat.present) ?? [])]);
