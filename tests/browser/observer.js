@@ -45,10 +45,29 @@
   WebSocket.prototype.send = function (data) {
     const [, type] = /"type":"(CHAT|REACT|EDIT|DELETE|PIN|TOPIC|INVITE)"/.exec(data) ?? [];
     if (type && !isDeliberate) faults.push(`posted: typing has sent ${type}`);
+    if (type === "CHAT" || type === "EDIT") notePosted(JSON.parse(data).content);
     if (!sockets.has(this)) this.addEventListener("message", noteHeard);
     sockets.add(this);
     send.call(this, data);
   };
+
+  // A chosen mention is whole, its highlight has the field's text and place, and none of its invisible characters is sent.
+  const TAGS = /[\u{e0000}-\u{e007f}]/gu;
+  const posted = [];
+  function notePosted(content) {
+    posted.push(content.text ?? content);
+    if (posted.at(-1).match(TAGS)) faults.push(`mentions: ${escape(posted.at(-1))} was sent`);
+  }
+  function checkMentions() {
+    for (const field of all(".named textarea").filter((one) => one.checkVisibility())) {
+      const copy = field.nextSibling;
+      const rest = field.value.replace(/\u2068@[^\u2068\u2069]+\u2069/g, "");
+      if (rest.includes("\u2068@") || rest.match(TAGS)) faults.push(`mentions: a piece is left in ${escape(field.value)}`);
+      const boxOf = (node) => JSON.stringify([node.getBoundingClientRect(), node.scrollHeight]);
+      const isInPlace = copy.textContent === `${field.value}\n` && boxOf(copy) === boxOf(field);
+      if (copy.firstElementChild && !isInPlace) faults.push(`mentions: "${copy.textContent}" at ${boxOf(copy)} is not over "${field.value}" at ${boxOf(field)}`);
+    }
+  }
 
   // While the user is offline, the page reaches no server.
   let isOffline = former.isOffline ?? false;
@@ -78,11 +97,19 @@
 
   // Typed text is never discarded without a question. It may be sent, or kept as a draft.
   const typed = new Map();
+  // The form that was submitted by the user's last action. The page may yet find out who is meant by a typed name, or ask, before it sends the text.
+  let submitted;
+  for (const type of ["keydown", "pointerdown"]) {
+    on(type, ({ target }) => {
+      if (!target.closest(".who")) submitted = undefined;
+    });
+  }
   on("input", ({ target }) => {
-    if (!target.matches(":is(.composer, .sheet form) :is(textarea, input:not([type]))")) return;
+    if (target.form === submitted || !target.matches(":is(.composer, .sheet form) :is(textarea, input:not([type]))")) return;
     typed.set(target, { text: target.value, isEdit: target.form.querySelector(".editing:not([hidden])") !== null });
   });
   const release = (form) => {
+    submitted = form;
     for (const field of form?.elements ?? []) typed.delete(field);
   };
   // These two run after the page, which may tidy the text while it sends it.
@@ -201,7 +228,7 @@
     async look() {
       await frame();
       for (const animation of document.getAnimations()) if (animation instanceof CSSTransition) animation.finish();
-      for (const check of [checkTexts, checkLayers, noteShown]) check();
+      for (const check of [checkTexts, checkLayers, checkMentions, noteShown]) check();
       const hasEarlierRoom = navigation.currentEntry.index > (history.state?.depth ?? 0);
       return { faults: faults.splice(0), tab, shown: [...shown], skipped: skipped.splice(0), targets: targets(), room: openRoom(), mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
     },
@@ -216,6 +243,25 @@
     },
 
     draft,
+
+    /** The texts that the page has sent since the last call. */
+    posted: () => posted.splice(0),
+
+    /** The first of `selectors` that the user can click, and the point. */
+    reach: (...selectors) => selectors.flatMap((selector) => all(selector).map(pointOn).filter(Boolean).map((point) => [selector, ...point]))[0],
+
+    /** The highlighted names in a form. */
+    highlighted: (form) => all(`${form} .highlights mark`).map((mark) => mark.textContent.replace(/\p{Default_Ignorable_Code_Point}/gu, "")),
+
+    /** Each heading of the sidebar: its title, whether it is one of the user's own, and the rooms below it. */
+    sidebar() {
+      const parts = [];
+      for (const row of all("#rooms > li")) {
+        if (row.matches(".section")) parts.push({ title: row.querySelector("h3").textContent, isOwn: row.matches(".own"), rooms: [] });
+        else parts.at(-1).rooms.push(row.querySelector("a").hash.slice(1));
+      }
+      return parts;
+    },
 
     room: openRoom,
     frame,

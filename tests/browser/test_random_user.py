@@ -1,13 +1,15 @@
 """A seeded user clicks what is visible, presses real keys, pastes, attaches files, goes back, hides the tab, reloads, logs out and meets long inboxes.
-It has two tabs, forwards messages, and goes offline.
+It has two tabs, forwards messages, goes offline, mentions people, arranges the sidebar, sets a status, and writes links that get a preview.
 
-It never sets the focus. observer.js has most checks, and `Judge` checks the read markers. SEEDS=1-200 chooses the seeds; the odd ones use a desktop, and the even ones a phone.
+It never sets the focus. observer.js has most checks, and `Judge` checks what the servers have. SEEDS=1-200 chooses the seeds; the odd ones use a desktop, and the even ones a phone.
 The desktop has the made-up language.
 """
 
 import json
 import os
 import random
+import re
+import time
 from pathlib import Path
 
 from tests.harness.browser import (
@@ -28,6 +30,7 @@ from tests.harness.languages import (
     preferring,
     serve_made_up_languages,
 )
+from tests.harness.linked_site import TITLE, LinkedSite, fetching_from_loopback
 from tests.harness.servers import Client, until
 
 STEPS = 24
@@ -40,7 +43,10 @@ SHORTCUTS = {
     "Alt+Up": ALT + UP + RELEASE, "Up": UP, "Tab": TAB, "Shift+Tab": SHIFT + TAB + RELEASE,
 }
 WORDS = ("go on", "ok so", "hi @b", "a b c")
-COPY = """const parts = {'text/plain': 'the notes', 'text/html': '<a href="https://a.example/">the notes</a>'};
+SHOWN = {"jg": "Jürgen Groß", "kim-a": "Kim Lee", "kim-b": "Kim Lee"}
+BACKSPACE, DOWN, TO_END, ALL, UNDO = "\ue003", "\ue015", *(CONTROL + key + RELEASE for key in "\ue010az")
+# No address of the web stays in a draft: the user would type into its host, and the server would look that name up for a preview.
+COPY = """const parts = {'text/plain': 'the notes', 'text/html': '<a href="mailto:notes@a.example">the notes</a>'};
     return navigator.clipboard.write([new ClipboardItem(Object.fromEntries(Object.entries(parts).map(([type, text]) => [type, new Blob([text], {type})])))])"""
 
 
@@ -68,19 +74,46 @@ class Judge:
                 break
         return seen
 
+    @staticmethod
+    def check_mentions(text, names):
+        """`text` mentions exactly the people whose `names` the writer has seen, in that order."""
+        users = re.findall(r"(?<![\\a-z])@(ann|bob|jg|kim-a|kim-b|here|channel)(?![a-z-])", re.sub("`[^`]*`", "", text))
+        fit = [name[1:] in (user, SHOWN.get(user), f"{SHOWN.get(user)} (@{user})") for name, user in zip(names, users, strict=False)]
+        assert len(users) == len(names) and all(fit), f"the field has shown {names}, and {text!r} was sent"
+
+    def home(self):
+        return self.device.ask("HOME")["content"]
+
+    def sections_with(self, room):
+        return [section["name"] for section in self.home().get("sections", []) if room in section.get("rooms", [])]
+
+    def has_sections(self, page):
+        """Whether the sidebar has the account's sections, in their order, and each with its rooms. A favourite stands above them all."""
+        sections, [favourites, *parts] = self.home().get("sections", []), page.js("return observer.sidebar()")
+        listed = {room for part in parts for room in part["rooms"]} - set(favourites["rooms"])
+        stored = [(section["name"], set(section.get("rooms", [])) & listed) for section in sections]
+        return stored == [(part["title"], set(part["rooms"])) for part in parts if part["isOwn"]]
+
+    def card_of(self, room, words):
+        """In a list, the title of the stored preview of the message with `words`. The list is empty until the servers have the message."""
+        latest = self.device.ask("HISTORY", room_id=room, content={"last": 5})["content"]["messages"]
+        quoted = [self.device.ask("QUOTATION", room_id=room, content={"message": said["seq"]})["content"]["quoted"][0] for said in latest if words in said["content"]]
+        return [answer.get("details", {}).get("link_preview", {}).get("title") for answer in quoted]
+
 
 class User:
-    """Takes the steps of one seed in `page`, whose first two `tabs` have the chat, and the third has not. `colleague` writes in `rooms`."""
+    """Takes the steps of one seed in `page`, whose first two `tabs` have the chat, and the third has not. `colleague` writes in `rooms`. Links lead to the address `site`."""
 
-    def __init__(self, seed, page, tabs, colleague, rooms, judge):
+    def __init__(self, seed, page, tabs, colleague, rooms, judge, site):
         self.random, self.page, self.tabs, self.colleague, self.rooms, self.judge = random.Random(seed), page, tabs, colleague, rooms, judge
-        self.steps, self.seen = [], {}
+        self.site, self.steps, self.seen = site, [], {}
 
     def run(self):
         """The faults of the first step that has any."""
         weights = {self.click: 20, self.write: 9, self.shortcut: 5, self.escape: 3, self.back: 4, self.enter: 2, self.paste: 1, self.scroll: 1, self.hide: 1}
         weights |= {self.attach: 3, self.reload: 2, self.log_out: 1, self.open_long_inbox: 1}
         weights |= {self.change_tab: 5, self.forward: 2, self.write_offline: 2}
+        weights |= {self.choose_mention: 4, self.type_mention: 2, self.move_room: 2, self.set_status: 1, self.write_link: 2}
         for step in [*self.random.choices(list(weights), list(weights.values()), k=STEPS), None]:
             self.seen = self.judge.look(self.page)
             if self.seen["faults"] or not step:
@@ -195,6 +228,7 @@ class User:
 
         page.js("return observer.frame()")
         page.until(f"the other tab shows the draft {draft}, after {self.steps}", is_same)
+        self.expect("the other tab has the sections", lambda: self.judge.has_sections(page))
         return room
 
     def forward(self):
@@ -231,15 +265,140 @@ class User:
         page.until(f"the page is back, after {self.steps}", lambda: page.js("return observer.isBack()"))
         self.settle_in()
 
+    def expect(self, what, look):
+        return self.page.until(f"{what}, after {self.steps}", look)
+
+    def tap(self, *selectors):
+        """Clicks the first of `selectors` that nothing covers, and returns it."""
+        self.page.settle()
+        selector, *point = self.page.js("return observer.reach(...arguments)", *selectors) or [None]
+        if selector:
+            self.page.click_at(*point)
+        return selector
+
+    def go_to_end(self, forms=("#thread-composer", "#composer")):
+        """Puts the caret at the end of a message field, and returns its form, if the user can reach one."""
+        field = None if self.page.shows("dialog[open]") else self.tap(*(f"{form} textarea" for form in forms))
+        if field:
+            self.page.press(TO_END)
+        return field and field.split()[0]
+
+    def highlighted(self, form):
+        return self.page.js("return observer.highlighted(arguments[0])", form)
+
+    def submit(self, form):
+        self.page.js("observer.posted()")
+        self.page.click(f"{form} > button:last-child")
+
+    def expect_mentions(self, names):
+        self.judge.check_mentions(self.expect("it is sent", lambda: self.page.js("return observer.posted()"))[-1], names)
+
+    def choose_mention(self):
+        """One of two people with the same name. Then the user leaves it, deletes it, gets it back, or sends it."""
+        page, form, second, then = self.page, self.go_to_end(), self.random.random() < 0.5, self.random.choice(("leave", "delete", "undo", "send"))
+        if not form:
+            return None
+        before = self.highlighted(form)
+        page.press(" @Ki")
+        page.wait_for("#suggestions", "@kim-b")
+        page.press(DOWN * second)
+        names = [*before, f"@Kim Lee ({page.texts('#suggestions [aria-selected=true] small')[0]})"]
+        page.press(ENTER)
+        self.expect(f"the field shows {names}", lambda: self.highlighted(form) == names)
+        if then in ("delete", "undo"):
+            page.press(BACKSPACE * 2)
+            self.expect(f"{names[-1]} is deleted", lambda: self.highlighted(form) == before)
+        if then == "undo":
+            page.press(UNDO)
+            self.expect(f"{names[-1]} is back", lambda: self.highlighted(form) == names)
+        if then in ("undo", "send"):
+            self.submit(form)
+            self.expect_mentions(names)
+        return f"{names[-1]}, {then}"
+
+    def type_mention(self):
+        page, form, user = self.page, self.go_to_end(), self.random.choice(list(SHOWN))
+        if not form:
+            return None
+        before = self.highlighted(form)
+        page.press(f" @{self.random.choice(SHOWN[user].split())}!")
+        self.submit(form)
+        if user != "jg":
+            page.click(f".who [value={user}]")
+        self.expect_mentions([*before, f"@{user}"])
+        return user
+
+    def move_room(self):
+        page, room = self.page, self.seen.get("room")
+        if room not in self.rooms or page.shows("dialog[open]") or not self.tap("#room-menu"):
+            return None
+        page.click(".menu [name=move]")
+        page.wait_for(".menu [name=new-section]")
+        items = page.js("return [...document.querySelectorAll('.menu[open] button')].map((item) => [item.name, item.textContent])")
+        at = self.random.randrange(len(items))
+        kind, name = items[at]
+        page.js("document.querySelectorAll('.menu[open] button')[arguments[0]].click()", at)
+        if kind == "new-section":
+            name = f"Part {len(self.steps)}"
+            page.wait_for("form[name=section] input:focus")
+            page.press(name + ENTER)
+        wanted = [] if kind == "no-section" else [name]
+        self.expect(f"{room} is in {wanted}", lambda: self.judge.sections_with(room) == wanted and not page.shows("dialog[open]"))
+        self.expect("the sidebar has the sections", lambda: self.judge.has_sections(page))
+        return f"{room} to {wanted}"
+
+    def set_status(self):
+        """The status has the chosen end. Another device then brings the end forward, and the status has to go by itself."""
+        page, judge, status, minutes = self.page, self.judge, f"busy {os.urandom(3).hex()}", self.random.choice((30, 60, 240))
+        if page.shows("dialog[open]"):
+            return None
+        page.js("document.querySelector('#show-profile').click()")
+        page.type("form[name=profile] [name=status]", ALL + status)
+        page.js("Object.assign(document.querySelector('[name=ends]'), {value: arguments[0]}).dispatchEvent(new Event('input'))", f"m{minutes}")
+        earliest = time.time() + minutes * 60
+        page.click("form[name=profile] .primary")
+        page.wait_for("form[name=profile] .outcome:not(:empty)")
+        card = judge.home()["card"]
+        assert card["status"] == status and earliest - 1 < card["status_until"] / 1000 < time.time() + minutes * 60 + 1, f"{card} does not last {minutes} minutes"
+        page.press(ESCAPE)
+        if page.js("return [...document.querySelectorAll('#messages .first .head [data-person=ann]')].length"):
+            self.expect("the status is beside the name", lambda: status in "".join(page.texts("#messages .status")))
+        judge.device.ask("PROFILE", content={"status": status, "status_lasts_ms": 500})
+        self.expect("the status has ended", lambda: status not in "".join(page.texts(".status")) and not judge.home().get("card", {}).get("status"))
+        return minutes
+
+    def write_link(self):
+        """The message gets the card that the writer has seen, also after a reload, and none if the writer has removed it."""
+        page, room, words, then = self.page, self.seen.get("room"), os.urandom(4).hex(), self.random.choice(("send", "remove", "reload"))
+        if room not in self.rooms or page.shows("#composer .editing") or not self.go_to_end(["#composer"]):
+            return None
+        page.press(f"{ALL}{words} {self.site}/article")
+        self.expect("the draft has a card with a picture", lambda: page.shows("#composer .linking .link-card img"))
+        if then == "reload":
+            self.reload()
+            page.wait_for("#composer .linking .link-card", TITLE)
+        if then == "remove":
+            page.click("#composer .linking [name=unpreview]")
+        page.js("document.querySelector('#composer').requestSubmit()")
+        titles = self.expect("the servers have the message", lambda: self.judge.card_of(room, words))
+        assert titles == [None if then == "remove" else TITLE], f"after {self.steps} and {then}, the message has the cards {titles}"
+        return then
+
 
 class RandomUser(Case):
     def setUp(self):
         self.languages = serve_made_up_languages(self)
-        self.servers = self.cluster(["127.0.0.1"], "--guests", "no")
+        with fetching_from_loopback():
+            self.servers = self.cluster(["127.0.0.1"], "--guests", "no")
+        self.site = self.closing(LinkedSite())
         self.servers.add_user("ann", PASSWORD)
         self.servers.add_user("bob", PASSWORD, "--role", "admin")
         self.ann, self.bob = (self.enterContext(Client(self.servers.servers[0], name, PASSWORD, ())) for name in ("ann", "bob"))
         self.bob.ask("TEAM", content={"kind": "meeting", "url": "https://meet.example.test/"})
+        self.bob.ask("TEAM", content={"kind": "link_previews", "enabled": True})
+        for name, shown in SHOWN.items():
+            self.servers.invite(name)
+            self.bob.ask("PERSON", content={"user": name, "display_name": shown})
 
     def test_on_a_desktop(self):
         self.run_seeds(is_phone=False, tag=MADE_UP)
@@ -263,7 +422,7 @@ class RandomUser(Case):
         for seed in range(int(first), int(last or first) + 1):
             if seed % 2 != is_phone:
                 with self.subTest(seed=seed):
-                    user = User(seed, page, tabs, self.bob, self.begin(page, tabs, seed), Judge(self.ann))
+                    user = User(seed, page, tabs, self.bob, self.begin(page, tabs, seed), Judge(self.ann), self.site.url)
                     self.assertEqual(user.run(), [], "after these steps:\n" + "\n".join(user.steps))
 
     def begin(self, page, tabs, seed):
@@ -272,6 +431,8 @@ class RandomUser(Case):
         for listing in ann.ask("ROOMS")["content"].get("rooms", []):
             if listing.get("followed") and "+" not in listing["room_id"]:
                 ann.ask("FOLLOW", room_id=listing["room_id"], content={"remove": True})
+        for section in ann.ask("HOME")["content"].get("sections", []):
+            ann.ask("PROFILE", content={"section": {"kind": "remove", "id": section["id"]}})
         for room in rooms:
             for client in (bob, ann):
                 client.ask("JOIN_ROOM", room_id=room)
