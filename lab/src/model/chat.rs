@@ -6,6 +6,7 @@
 pub(crate) mod deed;
 pub(crate) mod later;
 pub(crate) mod mail;
+pub(crate) mod own;
 pub(crate) mod rules;
 pub(crate) mod sight;
 
@@ -21,6 +22,8 @@ pub(crate) type Place = String;
 pub(crate) type Number = usize;
 /// The number of a site. A chat without sites has only the site 0.
 pub(crate) type Site = usize;
+
+pub(crate) const LINK: &str = "https://site.test/page";
 
 /// The role of an account, from the weakest to the strongest.
 #[derive(
@@ -40,9 +43,10 @@ pub(crate) struct Person {
     pub(crate) role: Role,
     pub(crate) is_disabled: bool,
     pub(crate) needs_factor: bool,
-    pub(crate) status: Option<Number>,
-    /// The chosen language. After the restore of a site it may be one of several, or none.
-    pub(crate) language: BTreeMap<Number, Promise>,
+    /// The version of the status, and whether it has an end. The model has no clock, so that end is far away.
+    pub(crate) status: Option<(Number, bool)>,
+    /// The value of each setting. After the restore of a site it may be one of several, or none.
+    pub(crate) settings: BTreeMap<(own::Setting, Number), Promise>,
     /// The messages that the person has saved.
     pub(crate) saved: BTreeMap<Number, Promise>,
     /// The messages that have mentioned the person.
@@ -85,6 +89,8 @@ pub(crate) struct Message {
     pub(crate) quotes: Option<(Number, Place)>,
     /// The message with which the content of its file was first uploaded.
     pub(crate) file: Option<Number>,
+    /// If its text has a link: whether the link has a preview. The `file` is then the picture of the preview.
+    pub(crate) preview: Option<bool>,
     pub(crate) is_pinned: bool,
     pub(crate) reactions: BTreeSet<Name>,
 }
@@ -99,7 +105,8 @@ impl Message {
     /// The text of the message `number`. No two are equal.
     pub(crate) fn text(&self, number: Number) -> String {
         let mention = self.mentions.as_ref().map(|name| format!(" @{name}")).unwrap_or_default();
-        format!("note m{number} v{}{mention}", self.version)
+        let link = self.preview.map(|_| format!(" {LINK}")).unwrap_or_default();
+        format!("note m{number} v{}{mention}{link}", self.version)
     }
 }
 
@@ -123,6 +130,8 @@ pub(crate) struct Chat {
     pub(crate) messages: BTreeMap<Number, Message>,
     /// The team's own emoji.
     pub(crate) emoji: BTreeSet<Name>,
+    /// The sites at which an admin has turned on the previews of links.
+    pub(crate) previews: BTreeSet<Site>,
 }
 
 pub(crate) fn conversation(one: &str, other: &str) -> Place {
@@ -134,23 +143,11 @@ pub(crate) fn partners(place: &str) -> Option<[&str; 2]> {
     place.split_once('+').map(Into::into)
 }
 
-pub(crate) fn language_of(version: Number) -> String {
-    format!("de-x-v{version}")
-}
-
 impl Chat {
     pub(crate) fn add_person(&mut self, name: &str, role: Role, home: Site) {
-        let (language, saved, inbox) = Default::default();
-        let person = Person {
-            home,
-            role,
-            is_disabled: false,
-            needs_factor: false,
-            status: None,
-            language,
-            saved,
-            inbox,
-        };
+        let (is_disabled, needs_factor, status, settings, saved, inbox) = Default::default();
+        let person =
+            Person { home, role, is_disabled, needs_factor, status, settings, saved, inbox };
         self.people.insert(name.into(), person);
     }
 

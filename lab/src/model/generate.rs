@@ -45,6 +45,9 @@ const WOVEN: [Verb; 10] = {
 /// These are drawn after them, at each stage.
 const MAIL: [Verb; 2] = [Verb::InviteByMail, Verb::RemoveAddress];
 
+/// These are drawn last, so that a seed keeps the rest of its history.
+const OWN: [Verb; 3] = [Verb::SetLanguage, Verb::SetTimedStatus, Verb::PutInSection];
+
 /// A kind of action.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Sort {
@@ -85,7 +88,9 @@ impl Sort {
                 if ASIDE.contains(&verb)
                     || WOVEN.contains(&verb)
                     || MAIL.contains(&verb)
-                    || matches!(verb, Verb::Quote | Verb::ForwardCopy | Verb::SetLanguage) =>
+                    || OWN.contains(&verb)
+                    || matches!(verb, Verb::Quote | Verb::ForwardCopy)
+                    || matches!(verb, Verb::PostLink | Verb::EnablePreviews) =>
             {
                 (0, false)
             }
@@ -171,14 +176,34 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
         }
     }
     generator.add_mail(&mut actions);
-    if focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(Verb::Quote).name()) {
+    let has = |verb| focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(verb).name());
+    if has(Verb::Quote) {
         add_quotations(&mut actions, stage, &mut stream(seed, "quotations", 0));
     }
     add_copies(&mut actions, stage, &mut stream(seed, "copies", 0));
-    if focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(Verb::SetLanguage).name()) {
-        generator.add_languages(&mut actions);
+    OWN.into_iter()
+        .filter(|verb| has(*verb))
+        .for_each(|verb| generator.add_own(verb, &mut actions));
+    if has(Verb::PostLink) || has(Verb::EnablePreviews) {
+        add_previews(&mut actions, stage, &mut stream(seed, "previews", 0));
     }
     Story { stage, seed, actions }
+}
+
+/// Gives half of the posts a link with a preview, which an admin turns on early. A seed keeps the rest of its history.
+fn add_previews(actions: &mut Vec<Action>, stage: Stage, rng: &mut Rng) {
+    for action in &mut *actions {
+        if let Action::Deed(who, Deed::Post(place, new)) = action
+            && rng.bool()
+        {
+            let has_picture = stage == Stage::Torture && rng.bool();
+            *action = Action::Deed(who.clone(), Deed::PostLink(place.clone(), *new, has_picture));
+        }
+    }
+    // The second person is an admin only if the history has made it one.
+    for (who, among) in [(FOUNDERS[0].0, actions.len() / 4), (FOUNDERS[1].0, actions.len())] {
+        actions.insert(rng.usize(..among), Action::Deed(who.into(), Deed::EnablePreviews));
+    }
 }
 
 /// Lets half of the uploads copy the file of an earlier message. A seed keeps the rest of its history.
@@ -296,10 +321,9 @@ impl Generator {
         }
     }
 
-    /// They are drawn last, so that a seed keeps the rest of its history.
-    fn add_languages(&mut self, actions: &mut Vec<Action>) {
-        for number in 0..2 {
-            let (at, sort) = (self.rng.usize(..actions.len()), Sort::Deed(Verb::SetLanguage));
+    fn add_own(&mut self, verb: Verb, actions: &mut Vec<Action>) {
+        for number in 0..if verb == Verb::PutInSection { 6 } else { 2 } {
+            let (at, sort) = (self.rng.usize(..actions.len()), Sort::Deed(verb));
             actions.splice(at..at, (0..ATTEMPTS).find_map(|_| self.action(sort, number, true)));
         }
     }
@@ -361,6 +385,10 @@ impl Generator {
             Verb::MarkRead => Deed::MarkRead(room),
             Verb::SetLanguage => Deed::SetLanguage(new),
             Verb::SetStatus => Deed::SetStatus(new),
+            Verb::SetTimedStatus => Deed::SetTimedStatus(new, on),
+            Verb::PutInSection => Deed::PutInSection(room, new % 2),
+            Verb::PostLink => Deed::PostLink(place, new, false),
+            Verb::EnablePreviews => Deed::EnablePreviews,
             Verb::SetTimer => {
                 Deed::SetTimer(if who == whom { conversation(who, who) } else { place }, new)
             }

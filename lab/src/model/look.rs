@@ -77,7 +77,11 @@ impl Look {
     /// Asks about the places of `chat`.
     pub(super) fn take(clients: &mut Clients, chat: &Chat) -> Checked<Self> {
         let questions = questions(chat, clients.driver.machines().is_some());
-        let ways = questions.iter().map(|it| it.0).chain([Way::Presence]).collect();
+        let ways = questions
+            .iter()
+            .map(|it| it.0)
+            .chain([Way::Presence, Way::Language, Way::Sections])
+            .collect();
         let views = clients.sessions.keys().map(|it| (it.clone(), View::default())).collect();
         let (mut look, mut open) = (Self { views, ways, ..Self::default() }, VecDeque::new());
         for name in look.views.keys() {
@@ -210,7 +214,9 @@ impl Look {
         for update in &answer.details {
             let mut chats = each(&answer.frame["content"]["messages"]);
             let said = chats.find(|chat| chat["seq"] == update["seq"]).and_then(read_chat);
-            for file in each(&update["content"]["files"]).filter_map(|file| file["file"].as_u64()) {
+            let files = each(&update["content"]["files"]).map(|file| &file["file"]);
+            let picture = &update["content"]["link_preview"]["picture"];
+            for file in files.chain([picture]).filter_map(Value::as_u64) {
                 let known = self.files.entry(file).or_default();
                 *known = said.as_ref().map_or(*known, |(number, _)| *number);
             }
@@ -328,14 +334,7 @@ impl View {
             }
             Way::Timers => each(&content["timers"])
                 .for_each(|it| self.add(way, &it["id"], it["room_id"].clone())),
-            Way::Team => {
-                each(&content["groups"][GROUP]).for_each(|it| self.add(way, it, GROUP.into()));
-                self.items
-                    .extend(content.get("meeting").map(|it| ((way, "meeting".into()), it.clone())));
-                if !text(&content["language"]).is_empty() {
-                    self.add(Way::Language, &content["language"], Value::Null);
-                }
-            }
+            Way::Team => self.add_home(content),
             Way::Directory => {
                 for it in each(&content["rooms"]) {
                     let title = it.get("title").unwrap_or(&it["room_id"]);
@@ -371,11 +370,27 @@ impl View {
                     self.add(
                         way,
                         &it["name"],
-                        json!({"role": role, "disabled": it["disabled"] == true}),
+                        json!({"role": role, "disabled": it["disabled"] == true, "status": it["status"]}),
                     );
                 }
             }
             _ => each(&content["messages"]).for_each(|it| self.add_message(way, it)),
+        }
+    }
+
+    fn add_home(&mut self, home: &Value) {
+        each(&home["groups"][GROUP]).for_each(|member| self.add(Way::Team, member, GROUP.into()));
+        if let Some(meeting) = home.get("meeting") {
+            self.items.insert((Way::Team, "meeting".into()), meeting.clone());
+        }
+        if !text(&home["language"]).is_empty() {
+            self.add(Way::Language, &home["language"], Value::Null);
+        }
+        for section in each(&home["sections"]) {
+            for room in each(&section["rooms"]) {
+                let subject = format!("{} in {}", text(room), text(&section["name"]));
+                self.items.insert((Way::Sections, subject), Value::Null);
+            }
         }
     }
 
@@ -390,6 +405,9 @@ impl View {
         seen["reactions"] = json!(reactions);
         if let Some(value) = details["controls"][0].get("value") {
             seen["button"] = value.clone();
+        }
+        if let Some(title) = details["link_preview"].get("title") {
+            seen["preview"] = title.clone();
         }
         seen["replies"] = details["replies"].as_u64().unwrap_or(0).into();
         self.items.insert((Way::History, format!("m{number}")), seen);

@@ -17,7 +17,7 @@ use super::clients::Clients;
 use super::driver::{Checked, Driver, Finding, Ms};
 use super::judge::Judge;
 use super::known::Known;
-use super::requests::{address, api_request, request};
+use super::requests::{address, api_request, new_section, request};
 use super::session::{Answer, frame, text, token_of};
 use super::situation::Situation;
 use super::story::{Action, Stage, Story};
@@ -145,6 +145,12 @@ impl Player {
         self.lines.push((Action::Deed(who.into(), deed.clone()), Ending::Unanswered));
         self.is_settled = false;
         self.submit(attempt, &target)?;
+        // Each server ends a status by its own clock.
+        if matches!(deed, Deed::SetTimedStatus(_, false))
+            && self.clients.driver.machines().is_none()
+        {
+            self.clients.pause(events::CLOCK_SKEW)?;
+        }
         // Until a site has heard of a private room, an outsider who names it there asks for a new one.
         if matches!(deed, Deed::MakeRoom(_, true)) && self.situation.is_whole() {
             self.await_links()?;
@@ -152,10 +158,14 @@ impl Player {
         if deed.is_talk() && !matches!(deed, Deed::FireTimer(..)) { Ok(()) } else { self.look() }
     }
 
-    /// For a quotation, this replaces `target` by the answer with its reference, and for a copy by its file. `None` if a site that is cut off has no reference.
+    /// For a quotation, this replaces `target` by the answer with its reference, for a copy by its file, and for a preview by its picture.
+    /// `None` if a site that is cut off has no reference.
     fn with_reference(&mut self, who: &str, deed: &Deed, target: Value) -> Checked<Option<Value>> {
         if matches!(deed, Deed::ForwardCopy(..)) {
             return self.download(who, &target);
+        }
+        if let Deed::PostLink(_, number, true) = deed {
+            return self.upload(who, &picture_of(number));
         }
         if !matches!(deed, Deed::Quote(..)) {
             return Ok(Some(target));
@@ -179,6 +189,17 @@ impl Player {
         Ok(Some(machines.call(&token_of(who), &format!("files/{file}"), None)?.1.into()))
     }
 
+    /// The number of a new upload with `picture`, or `Null` if `who` may not upload. `None` on a stage without files.
+    fn upload(&mut self, who: &str, picture: &str) -> Checked<Option<Value>> {
+        let upload = frame("UPLOAD", "", json!({"name": "picture", "size": picture.len()}));
+        let reserved = self.clients.insist(who, &upload)?.frame["content"].take();
+        let Some(machines) = self.clients.driver.machines() else { return Ok(None) };
+        if let Some(path) = reserved["path"].as_str() {
+            machines.call(&token_of(who), path, Some(picture))?;
+        }
+        Ok(Some(reserved["file"].clone()))
+    }
+
     fn submit(&mut self, attempt: Attempt, target: &Value) -> Checked {
         let (chat, Attempt { who, deed, .. }) = (&self.situation.chat, &attempt);
         if let Some(((path, body), machines)) =
@@ -191,17 +212,15 @@ impl Player {
             return self.conclude(attempt, &Answer { frame, ..Answer::default() }, false);
         }
         let mut request = request(chat, who, deed, target);
-        if let Deed::AddEmoji(name, true) = deed {
-            let picture = picture_of(name);
-            let upload = frame("UPLOAD", "", json!({"name": name, "size": picture.len()}));
-            let reserved = &self.clients.insist(who, &upload)?.frame["content"];
-            if let Some((path, machines)) =
-                reserved["path"].as_str().zip(self.clients.driver.machines())
-            {
-                machines.call(&token_of(who), path, Some(&picture))?;
-                request["content"]["file"] = reserved["file"].clone();
-            }
+        if let Deed::AddEmoji(name, true) = deed
+            && let Some(file) = self.upload(who, &picture_of(name))?.filter(Value::is_u64)
+        {
+            request["content"]["file"] = file;
         }
+        if let Deed::PutInSection(room, number) = deed {
+            self.clients.insist(who, &new_section(room, *number))?;
+        }
+        let chat = &self.situation.chat;
         // Some programs ask what a title means, and the others take it for an id.
         if matches!(deed, Deed::PostByTitle(_, number) if number % 2 == 0)
             && self.situation.is_whole()

@@ -6,16 +6,17 @@ mod kinds;
 use serde_json::{Value, json};
 
 use super::chat::deed::Deed;
-use super::chat::language_of;
 use super::chat::later::{GROUP, meeting_of};
-use super::chat::mail::address_of;
+use super::chat::own::Setting;
 use super::chat::sight::file_of;
-use super::chat::{Chat, Message, Role, partners};
+use super::chat::{Chat, LINK, Message, Number, Role, partners};
 use super::session::frame;
 
 /// Times for timers: in 2001, and in 2096.
 const PAST_MS: u64 = 1_000_000_000_000;
 const FAR_MS: u64 = 4 * PAST_MS;
+/// How long a status lasts that no history outlives: 300 days.
+const LONG_MS: u64 = 300 * 86_400_000;
 
 pub(super) fn with_role(mut content: Value, role: Role) -> Value {
     if role == Role::Restricted {
@@ -43,6 +44,40 @@ fn quotation_of(target: &Value, text: &str) -> String {
     format!("\u{1}TAGS +roundtable/quote={reference};+roundtable/panel={panel}\u{1}{text}")
 }
 
+/// The `text` of the message `number`, with the preview of its link. `picture` is the number of an upload, or `Null`.
+fn with_preview(number: Number, picture: &Value, text: &str) -> String {
+    let mut preview = json!({"url": LINK, "title": format!("title m{number}")});
+    if picture.is_u64() {
+        preview["picture"] = picture.clone();
+    }
+    format!("\u{1}TAGS +roundtable/preview={preview}\u{1}{text}")
+}
+
+/// Adds the section into which `room` is put, unless it exists.
+pub(super) fn new_section(room: &str, number: Number) -> Value {
+    let name = Setting::Section(room.into()).text(number);
+    frame(
+        "PROFILE",
+        "",
+        json!({"section": {"kind": "add", "id": number.to_string(), "name": name}}),
+    )
+}
+
+/// The type and the content of a request that changes the own account.
+fn profile_of(deed: &Deed) -> (&'static str, Value) {
+    let status = |version, ms| json!({"status": format!("v{version}"), "status_lasts_ms": ms});
+    let content = match deed {
+        Deed::SetLanguage(version) => json!({"language": Setting::Language.text(*version)}),
+        Deed::SetStatus(version) => status(version, 0),
+        Deed::SetTimedStatus(version, lasts) => status(version, if *lasts { LONG_MS } else { 1 }),
+        Deed::PutInSection(room, number) => {
+            json!({"section": {"kind": "put", "id": number.to_string(), "room_id": room}})
+        }
+        _ => Value::Null,
+    };
+    ("PROFILE", content)
+}
+
 fn edit_of(index: &Value, text: &str, has_button: bool) -> Value {
     let mut edit = json!({"index": index, "text": text});
     if has_button {
@@ -57,7 +92,8 @@ pub(super) fn click_on(chat: &Value, value: &Value) -> Value {
     frame("COMMAND", chat["room_id"].as_str().unwrap_or_default(), click)
 }
 
-/// The frame for `deed`. `target` is the CHAT of the message that it is about, or for a quotation the answer to QUOTATION.
+/// The frame for `deed`. `target` is the CHAT of the message that it is about, for a quotation the answer to QUOTATION,
+/// and for a preview the number of its picture.
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
     let (index, text) = (&target["seq"], |new: &usize| chat.message_of(who, deed).text(*new));
     let (kind, content) = match deed {
@@ -80,8 +116,12 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         Deed::Pin(_, on) => ("PIN", json!({"index": index, "remove": !on})),
         Deed::Save(_, on) => ("MARK", json!({"mark": "saved", "index": index, "remove": !on})),
         Deed::MarkRead(_) => ("READ", json!({"until": 1_u64 << 50})),
-        Deed::SetLanguage(version) => ("PROFILE", json!({"language": language_of(*version)})),
-        Deed::SetStatus(version) => ("PROFILE", json!({"status": format!("v{version}")})),
+        Deed::SetLanguage(_)
+        | Deed::SetStatus(_)
+        | Deed::SetTimedStatus(..)
+        | Deed::PutInSection(..) => profile_of(deed),
+        Deed::PostLink(_, new, _) => ("CHAT", with_preview(*new, target, &text(new)).into()),
+        Deed::EnablePreviews => ("TEAM", json!({"kind": "link_previews", "enabled": true})),
         Deed::SetTimer(place, it) => {
             let what = if partners(place) == Some([who; 2]) { "reminder" } else { "message" };
             (
@@ -117,7 +157,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         }
         Deed::Erase(whom) => ("ACCOUNT", json!({"kind": "erase", "name": whom})),
         Deed::InviteByMail(whom, it) => {
-            ("MAIL", json!({"kind": "invite", "name": whom, "email": address_of(*it)}))
+            ("MAIL", json!({"kind": "invite", "name": whom, "email": Setting::Address.text(*it)}))
         }
         Deed::RemoveAddress => ("MAIL", json!({"kind": "remove"})),
         Deed::RequireFactor(whom, on) => {

@@ -127,7 +127,7 @@ impl Screen {
                 for (name, card) in content["cards"].as_object().into_iter().flatten() {
                     self.see(
                         (Way::Presence, format!("the status of {name}")),
-                        card["status"].clone(),
+                        json!([card["status"], card.get("status_until").is_some()]),
                     );
                 }
             }

@@ -20,6 +20,9 @@ pub(crate) enum Deed {
     Quote(Place, Number, Number),
     /// The same for a forwarded copy of a message with a file.
     ForwardCopy(Place, Number, Number),
+    /// A message with a link and its preview, and whether the preview has a picture.
+    PostLink(Place, Number, bool),
+    EnablePreviews,
     /// The root, and the new message.
     Reply(Number, Number),
     /// The message, and its new version.
@@ -30,6 +33,10 @@ pub(crate) enum Deed {
     Save(Number, bool),
     MarkRead(Place),
     SetStatus(Number),
+    /// Whether the end is far away. Otherwise the status ends at once.
+    SetTimedStatus(Number, bool),
+    /// The room, and the section.
+    PutInSection(Place, Number),
     SetTimer(Place, Number),
     CancelTimer(Number),
     /// The timer, and the message that it becomes.
@@ -87,6 +94,7 @@ impl Deed {
             | Reply(_, it)
             | Self::Quote(_, it, _)
             | Self::ForwardCopy(_, it, _)
+            | Self::PostLink(_, it, _)
             | Self::FireTimer(_, it)
             | Self::MentionGroup(_, it) => Some(*it),
             _ => None,
@@ -120,6 +128,8 @@ impl Deed {
             | Self::Upload(it, _)
             | Self::Quote(it, ..)
             | Self::ForwardCopy(it, ..)
+            | Self::PostLink(it, ..)
+            | Self::PutInSection(it, _)
             | Self::MarkRead(it)
             | Self::SetTimer(it, _)
             | Self::MentionGroup(it, _)
@@ -144,6 +154,8 @@ impl Deed {
                 Self::MarkRead(_)
                     | Self::SetStatus(_)
                     | Self::SetLanguage(_)
+                    | Self::SetTimedStatus(..)
+                    | Self::PutInSection(..)
                     | Self::SetTimer(..)
                     | Self::CancelTimer(_)
             )
@@ -184,6 +196,11 @@ impl fmt::Display for Deed {
             Self::SetMeeting(version) => write!(f, "names the meeting service v{version}"),
             Self::SetLanguage(version) => write!(f, "chooses the language v{version}"),
             Self::SetStatus(version) => write!(f, "sets the status v{version}"),
+            Self::SetTimedStatus(version, true) => write!(f, "sets v{version} as status for long"),
+            Self::SetTimedStatus(version, false) => write!(f, "sets v{version} as status for 1 ms"),
+            Self::PutInSection(room, section) => write!(f, "puts {room} in the section v{section}"),
+            Self::PostLink(place, new, _) => write!(f, "posts m{new} with a link in {place}"),
+            Self::EnablePreviews => write!(f, "turns on the previews of links"),
             Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
             Self::Join(room) => write!(f, "joins {room}"),
             Self::Leave(room) => write!(f, "leaves {room}"),

@@ -2,7 +2,7 @@
 
 use super::deed::Deed;
 use super::later::GROUP;
-use super::mail::Mail;
+use super::own::Setting;
 use super::{Chat, Member, Message, Number, Promise, Role, Room, Site, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,12 +87,14 @@ impl Chat {
         let is_stranger = both.clone().any(|it| !self.knows(who, it));
         let is_plain = both.all(|it| self.role(it).is_some());
         match deed {
-            Deed::SetStatus(_) | Deed::SetLanguage(_) => verdict(self.role(who).is_some(), true),
+            Deed::SetStatus(_) | Deed::SetTimedStatus(..) | Deed::SetLanguage(_) => {
+                verdict(self.role(who).is_some(), true)
+            }
             Deed::CancelTimer(it) | Deed::FireTimer(it, _) => {
                 verdict(self.role(who).is_some() && self.timers[it].by == who, true)
             }
             Deed::MarkRead(_) => verdict(reads, self.messages.values().any(|it| it.place == place)),
-            Deed::Save(_, true) => verdict(reads, true),
+            Deed::Save(_, true) | Deed::PutInSection(..) => verdict(reads, true),
             Deed::Save(_, false) => verdict(self.role(who).is_some(), reads),
             Deed::Delete(_) => verdict(reads && is_own || self.moderates(who, place), writes),
             Deed::Edit(..) => verdict(writes && is_own, is_plain),
@@ -135,6 +137,7 @@ impl Chat {
             | Deed::Erase(_)
             | Deed::SetGroup(_)
             | Deed::SetMeeting(_)
+            | Deed::EnablePreviews
             | Deed::RequireFactor(..)
             | Deed::AddEmoji(..) => verdict(role == Some(Role::Admin), true),
             _ => verdict(moderates, is_colleague),
@@ -187,6 +190,7 @@ impl Chat {
 
     /// The message that `deed` posts.
     pub(crate) fn message_of(&self, who: &str, deed: &Deed) -> Message {
+        let has_previews = self.previews.contains(&self.people[who].home);
         Message {
             place: match deed {
                 Deed::FireTimer(it, _) => self.destination(*it),
@@ -204,9 +208,11 @@ impl Chat {
             },
             file: match deed {
                 Deed::Upload(_, new) => Some(*new),
+                Deed::PostLink(_, new, true) if has_previews => Some(*new),
                 Deed::ForwardCopy(.., old) => self.messages[old].file,
                 _ => None,
             },
+            preview: matches!(deed, Deed::PostLink(..)).then_some(has_previews),
             ..Message::default()
         }
     }
@@ -247,8 +253,17 @@ impl Chat {
         match deed {
             Deed::Save(number, true) => _ = person.saved.insert(*number, Promise::Must),
             Deed::Save(number, false) => _ = person.saved.remove(number),
-            Deed::SetStatus(version) => person.status = Some(*version),
-            Deed::SetLanguage(version) => person.language = [(*version, Promise::Must)].into(),
+            Deed::SetStatus(version) => person.status = Some((*version, false)),
+            Deed::SetTimedStatus(version, lasts) => {
+                person.status = lasts.then_some((*version, true));
+            }
+            Deed::SetLanguage(version) => person.choose(&Setting::Language, Some(*version)),
+            Deed::InviteByMail(_, number) => person.choose(&Setting::Address, Some(*number)),
+            Deed::RemoveAddress => person.choose(&Setting::Address, None),
+            Deed::PutInSection(room, section) => {
+                person.choose(&Setting::Section(room.clone()), Some(*section));
+            }
+            Deed::EnablePreviews => _ = self.previews.insert(person.home),
             Deed::RequireFactor(_, on) => person.needs_factor = *on,
             Deed::AddEmoji(emoji, true) => _ = self.emoji.insert(emoji.clone()),
             Deed::AddEmoji(emoji, false) => _ = self.emoji.remove(emoji),
@@ -298,12 +313,17 @@ impl Chat {
         }
     }
 
-    /// A mention or a saved message need not come back with a right that was lost.
+    /// A mention, a saved message or the section of a room need not come back with a right that was lost.
     fn weaken_marks(&mut self) {
         let chat = self.clone();
         for (name, person) in &mut self.people {
             for (number, promise) in person.saved.iter_mut().chain(&mut person.inbox) {
                 if !chat.messages.get(number).is_some_and(|it| chat.is_told(name, &it.place)) {
+                    *promise = Promise::May;
+                }
+            }
+            for ((setting, _), promise) in &mut person.settings {
+                if matches!(setting, Setting::Section(room) if !chat.reads(name, room)) {
                     *promise = Promise::May;
                 }
             }
@@ -320,16 +340,11 @@ impl Chat {
                 || partners(place).into_iter().flatten().any(lives_elsewhere)
         });
         self.restore_timers(site, backup);
+        self.previews.retain(|other| *other != site || backup.previews.contains(other));
         for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
-            self.mail.restore(name, &backup.mail);
+            self.mail.unsure.insert(name.clone());
             let former = backup.people.get(name);
-            // No other site has the language.
-            if !former
-                .is_some_and(|former| former.home == site && former.language == person.language)
-            {
-                person.language.extend(former.into_iter().flat_map(|former| &former.language));
-                person.language.values_mut().for_each(|promise| *promise = Promise::May);
-            }
+            person.restore_settings(former);
             person.saved.extend(former.into_iter().flat_map(|former| &former.saved));
             person
                 .saved
@@ -356,13 +371,15 @@ impl Chat {
         }
     }
 
-    /// An archive lacks what people have set for themselves, except their language. An import notifies nobody.
+    /// An archive lacks people's marks, and the setting for previews. An import notifies nobody, and uses addresses only to mail invitations.
     pub(crate) fn export_and_import(&mut self) {
         for person in self.people.values_mut() {
-            (person.status, person.saved, person.inbox) = Default::default();
+            (person.saved, person.inbox) = Default::default();
+            person.choose(&Setting::Address, None);
         }
         self.conversations.retain(|place| self.messages.values().any(|it| it.place == *place));
-        self.mail = Mail::imported(self.people.keys().cloned().collect());
+        self.mail.unsure = self.people.keys().cloned().collect();
+        self.previews.clear();
         self.former.clone_from(&self.erased);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Chat, Message, Number, Promise, Role, Room, language_of, partners};
+use super::{Chat, Message, Number, Promise, Role, Room, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
@@ -37,6 +37,8 @@ pub(crate) enum Way {
     Login,
     /// The language of the own account.
     Language,
+    /// The rooms in the own sections of the sidebar.
+    Sections,
     Emoji,
     /// What the page draws in place of a link to a message.
     Quotation,
@@ -63,11 +65,11 @@ pub(crate) fn file_of(number: Number) -> String {
     format!("file m{number}")
 }
 
-pub(crate) fn picture_of(emoji: &str) -> String {
-    format!("GIF89a of {emoji}")
+pub(crate) fn picture_of(subject: impl std::fmt::Display) -> String {
+    format!("GIF89a of {subject}")
 }
 
-fn must_if(is_promised: bool) -> Promise {
+pub(super) fn must_if(is_promised: bool) -> Promise {
     if is_promised { Promise::Must } else { Promise::May }
 }
 
@@ -82,7 +84,7 @@ impl Room {
 
 impl Chat {
     pub(crate) fn sight(&self, who: &str) -> Sight {
-        let mut sight: Sight = self.own_address(who).collect();
+        let mut sight = Sight::new();
         let Some(person) = self.people.get(who) else { return sight };
         for (number, message) in &self.messages {
             for (way, promise, shown) in self.ways_to(who, *number, message) {
@@ -107,21 +109,20 @@ impl Chat {
             sight.insert((Way::Inbox, place.clone()), (Promise::May, Value::Null));
         }
         for (name, other) in self.people.iter().filter(|it| self.knows(who, it.0)) {
-            let account = json!({"role": other.role.to_string(), "disabled": other.is_disabled});
+            let (role, status) = (other.role.to_string(), other.status);
+            let text = status.map(|(version, _)| format!("v{version}"));
+            let account = json!({"role": role, "disabled": other.is_disabled, "status": text});
             // A restricted guest is promised only the names.
             let account = if person.role == Role::Restricted { Value::Null } else { account };
-            let status = json!(other.status.map(|it| format!("v{it}")));
             sight.insert((Way::People, name.clone()), (Promise::Must, account));
             sight.insert(
                 (Way::Presence, format!("the status of {name}")),
-                (must_if(other.status.is_some()), status),
+                (must_if(status.is_some()), json!([text, status.map(|(_, ends)| ends)])),
             );
         }
         if !person.is_disabled {
             sight.extend(self.sight_of_timers_and_team(who));
-            sight.extend(person.language.iter().map(|(version, promise)| {
-                ((Way::Language, language_of(*version)), (*promise, Value::Null))
-            }));
+            sight.extend(self.sight_of_settings(who));
             sight.insert(
                 (Way::Login, "needs_factor".into()),
                 (Promise::Must, person.needs_factor.into()),
@@ -179,8 +180,13 @@ impl Chat {
                 ways.push((Way::Click, must_if(self.is_told(who, place)), Value::Null));
             }
         }
+        if message.preview == Some(true) {
+            whole["preview"] = json!(format!("title m{number}"));
+        }
         ways.push((Way::History, Promise::Must, whole));
-        ways.extend(message.file.map(|first| (Way::Files, Promise::Must, file_of(first).into())));
+        let content =
+            message.preview.map_or(message.file.map(file_of), |_| message.file.map(picture_of));
+        ways.extend(content.map(|content| (Way::Files, Promise::Must, content.into())));
         ways.push((Way::Slack, must_if(message.root.is_none()), Value::Null));
         ways.extend(message.quotes.iter().map(|(old, source)| self.quoted(who, *old, source)));
         // A reply may be told to those who follow its thread.

@@ -14,7 +14,7 @@ use crate::model::story::{Action, Event, SERVERS, Stage};
 /// A link counts as down after about ten seconds.
 const LONG_WAIT: Ms = 15_000;
 /// A message from before a site was linked notifies nobody there. Clocks decide that, and simulated ones differ by this much.
-const CLOCK_SKEW: Ms = 11_000;
+pub(super) const CLOCK_SKEW: Ms = 11_000;
 /// Changes of presence are sent once a second.
 const LAST_WAIT: Ms = 1500;
 

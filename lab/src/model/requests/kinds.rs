@@ -28,7 +28,7 @@ enum Cover {
 
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
-    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::MentionGroup])),
+    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::PostLink, V::MentionGroup])),
     (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
     (&[K::Edit], Deeds(&[V::Edit])),
     (&[K::Delete], Deeds(&[V::Delete])),
@@ -36,7 +36,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Pin], Deeds(&[V::Pin])),
     (&[K::Mark], Deeds(&[V::Save])),
     (&[K::Read], Deeds(&[V::MarkRead])),
-    (&[K::Profile], Deeds(&[V::SetStatus, V::SetLanguage])),
+    (&[K::Profile], Deeds(&[V::SetStatus, V::SetTimedStatus, V::SetLanguage, V::PutInSection])),
     (&[K::Room], Deeds(&[V::MakeRoom, V::Leave, V::Rename, V::Archive, V::MakePrivate])),
     (&[K::Follow], Deeds(&[V::Join])),
     (&[K::Invite], Deeds(&[V::Invite, V::Uninvite])),
@@ -65,7 +65,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Mail], Deeds(&[V::InviteByMail, V::RemoveAddress])),
     (&[K::Certificate], Left("it concerns TLS, which the simulator lacks; `make acme-test` sends it")),
     (&[K::Login], Deeds(&[V::RequireFactor])),
-    (&[K::Team], Deeds(&[V::AddEmoji, V::SetGroup, V::SetMeeting])),
+    (&[K::Team], Deeds(&[V::AddEmoji, V::SetGroup, V::SetMeeting, V::EnablePreviews])),
     (&[K::Enrol], Left("it admits a machine, and changes nothing for people; `make operation-test` sends it")),
     (&[K::Delivered], Left("it is a position, and gives no right; `make bots-test` sends it")),
     (&[K::Events, K::Command, K::Quotation, K::LinkPreview], NoChange),
