@@ -244,7 +244,7 @@ class Tour:
         self.then("files", *self.say(SHORT), shows=".files .download")
         self.stop("files-of-room", *room_menu("files"), shows=".file-row")
         self.stop("viewer", ".picture", shows=".viewer img[src]")
-        self.stop("forward-to-outsiders", *self.actions(), ".menu [name=forward]", ".recipients [value=orion]", submit("forward"), shows=".offer")
+        self.stop("forward-to-outsiders", *self.actions(), ".menu [name=forward]", ".recipients [value=orion]", shows=".offer")
 
     def lists(self):
         self.enter("orion")
