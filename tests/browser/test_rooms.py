@@ -118,7 +118,7 @@ class Rooms(Case):
         page.wait_for("[data-state=safe] .body", "meanwhile")
         kinds = [one["type"] for one in page.js("return sent") if one["type"] != "HEARTBEAT"]
         self.assertEqual([kinds[:2], kinds.count("JOIN_ROOM")], [["CLIENT_JOIN", "RESUME"], 0])
-        self.assertEqual(page.messages(), ["the new plan", "I am in", "set the topic: spring", "meanwhile"])
+        self.assertEqual(page.messages(), ["set the topic: What we build <b>next</b>", "the new plan", "I am in", "set the topic: spring", "meanwhile"])
         self.assertEqual([page.texts("#topic"), page.label("general")], [["spring"], "General, 1 unread"])
         anna.ask("AWAY", content={"text": "lunch"})
         page.wait_for("#here", "lunch")
