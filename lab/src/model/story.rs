@@ -183,6 +183,63 @@ impl Action {
     }
 }
 
+impl fmt::Display for Deed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let un = |is_done: &bool| if *is_done { "" } else { "un" };
+        let kind = |is_private: &bool| if *is_private { "private" } else { "public" };
+        match self {
+            Self::Post(place, new) => write!(f, "posts m{new} in {place}"),
+            Self::PostByTitle(room, new) => write!(f, "posts m{new} to the title of {room}"),
+            Self::Mention(room, new, whom) => write!(f, "posts m{new} with @{whom} in {room}"),
+            Self::Upload(place, new) => write!(f, "posts m{new} with a file in {place}"),
+            Self::Quote(place, new, old) => write!(f, "quotes m{old} with m{new} in {place}"),
+            Self::ForwardCopy(place, new, old) => write!(f, "copies m{old} as m{new} to {place}"),
+            Self::Reply(root, new) => write!(f, "replies to m{root} with m{new}"),
+            Self::Edit(it, version) => write!(f, "edits m{it} to v{version}"),
+            Self::Delete(it) => write!(f, "deletes m{it}"),
+            Self::React(it, true) => write!(f, "reacts to m{it}"),
+            Self::React(it, false) => write!(f, "takes the reaction to m{it} back"),
+            Self::Pin(it, on) => write!(f, "{}pins m{it}", un(on)),
+            Self::Save(it, on) => write!(f, "{}saves m{it}", un(on)),
+            Self::MarkRead(place) => write!(f, "marks {place} as read"),
+            Self::SetTimer(place, it) => write!(f, "sets the timer t{it} for {place}"),
+            Self::CancelTimer(it) => write!(f, "cancels t{it}"),
+            Self::FireTimer(it, new) => write!(f, "makes t{it} due, as m{new}"),
+            Self::SetGroup(members) => write!(f, "makes {members:?} the group"),
+            Self::MentionGroup(room, new) => write!(f, "posts m{new} for the group in {room}"),
+            Self::SetMeeting(version) => write!(f, "names the meeting service v{version}"),
+            Self::SetLanguage(version) => write!(f, "chooses the language v{version}"),
+            Self::SetStatus(version) => write!(f, "sets the status v{version}"),
+            Self::SetTimedStatus(version, true) => write!(f, "sets v{version} as status for long"),
+            Self::SetTimedStatus(version, false) => write!(f, "sets v{version} as status for 1 ms"),
+            Self::PutInSection(room, section) => write!(f, "puts {room} in the section v{section}"),
+            Self::PostLink(place, new, _) => write!(f, "posts m{new} with a link in {place}"),
+            Self::EnablePreviews => write!(f, "turns on the previews of links"),
+            Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
+            Self::Join(room) => write!(f, "joins {room}"),
+            Self::Leave(room) => write!(f, "leaves {room}"),
+            Self::Invite(room, whom) => write!(f, "invites {whom} to {room}"),
+            Self::Uninvite(room, whom) => write!(f, "removes {whom} from {room}"),
+            Self::Kick(room, whom) => write!(f, "kicks {whom} out of {room}"),
+            Self::Promote(room, whom, true) => write!(f, "lets {whom} moderate {room}"),
+            Self::Promote(room, whom, false) => write!(f, "demotes {whom} in {room}"),
+            Self::Rename(room, title) => write!(f, "gives {room} the title {title}"),
+            Self::Archive(room, on) => write!(f, "{}archives {room}", un(on)),
+            Self::MakePrivate(room, private) => write!(f, "makes {room} {}", kind(private)),
+            Self::SetRole(whom, role) => write!(f, "gives {whom} the role {role}"),
+            Self::Disable(whom, true) => write!(f, "disables {whom}"),
+            Self::Disable(whom, false) => write!(f, "enables {whom}"),
+            Self::Erase(whom) => write!(f, "erases {whom}"),
+            Self::InviteByMail(whom, it) => write!(f, "invites {whom} by mail to a{it}"),
+            Self::RemoveAddress => write!(f, "removes the own address"),
+            Self::RequireFactor(whom, true) => write!(f, "requires a second factor of {whom}"),
+            Self::RequireFactor(whom, false) => write!(f, "requires no second factor of {whom}"),
+            Self::AddEmoji(name, true) => write!(f, "adds the emoji {name}"),
+            Self::AddEmoji(name, false) => write!(f, "removes the emoji {name}"),
+        }
+    }
+}
+
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let event = match self {
