@@ -15,6 +15,8 @@ CONNECT = $(shell cat data/addresses 2>/dev/null || echo '$(ADDRESSES)')
 OPTIONS =
 # Who chats; empty: the login name, with the terminal's number.
 NAME =
+# The user name of the first admin of `make chat`.
+FIRST_ADMIN = admin
 
 # One word for the shell, whatever was typed: NAME="O'Brien". Make must not expand a $ in a name either.
 quote = '$(subst ','\'',$1)'
