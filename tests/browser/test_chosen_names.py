@@ -109,6 +109,9 @@ class ChosenNames(Case):
             page.press(REDO)
             self.expect_field("ask (), now")
             page.press(UNDO)
+        page.press(END + LEFT * 6 + BACKSPACE + UNDO + "!")
+        self.expect_field(f"ask ({KIM}!), now", KIM)
+        page.press(BACKSPACE)
         # As the keyboard of a phone does, this deletes without a key.
         page.press(END + LEFT * 6)
         page.js("document.execCommand('delete')")
@@ -194,9 +197,11 @@ class ChosenNames(Case):
         page.screenshot("who")
         page.press(" " + DOWN + DOWN + ENTER)
         self.arrives("@jg and @kim-b look, not `@Jürgen`")
+        page.wait_for("#messages .at", KIM)
 
         page.type("#field", "/msg Jürgen hi" + ENTER)
         self.arrives("hi", "jg+mika")
+        page.wait_for("#messages .start", "your conversation with \u2068Jürgen Groß\u2069 begins")
         page.type("#field", "/msg Anna Berg hello" + ENTER)
         page.click(".who [value=berg]")
         self.arrives("hello", "berg+mika")

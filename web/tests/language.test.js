@@ -50,6 +50,8 @@ test("lists follow the language", () => {
   same([formatList(["a", "b"], "disjunction"), formatNames(["a", "b", "c"]), formatNames(["a", "b", "c"], 2)], ["a or b", "a, b, c", "a, b and 1 more"]);
   use("ja");
   same(formatNames(["a", "b", "c"]), "a、b、c");
+  use("de", { "{{names}} and {{count}} more_other": "{{names}} und {{count}} weitere" });
+  same(formatNames(["a", "b", "c", "d"], 2), "a, b und 2 weitere");
 });
 
 test("a translated reason gets no second full stop", () => {

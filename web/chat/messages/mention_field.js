@@ -38,6 +38,8 @@ export class MentionField {
   /** @type {number[]} */
   #edges = [];
   #isBusy = false;
+  // Whether an undo has set the selection, which the browser does after its "input".
+  #isUndone = false;
 
   /** `node` takes the place of `field`, and contains it. @param {HTMLTextAreaElement} field */
   constructor(field) {
@@ -90,7 +92,7 @@ export class MentionField {
       this.#edges = key === "ArrowLeft" || key === "ArrowRight" ? [field.selectionStart, field.selectionEnd] : [];
     }, { capture: true });
     field.addEventListener("mousedown", () => {
-      [this.#isBusy, this.#edges] = [true, []];
+      [this.#isBusy, this.#isUndone, this.#edges] = [true, false, []];
       addEventListener("mouseup", release, { once: true });
     });
     field.addEventListener("compositionstart", () => {
@@ -103,8 +105,11 @@ export class MentionField {
   #snap() {
     const { field } = this;
     const { selectionStart: start, selectionEnd: end } = field;
+    // An undo selects the mention that it brings back, and the next key would delete it again.
+    const isRestored = this.#isUndone && this.#chosen.some((one) => start <= one.from && one.to <= end);
+    this.#isUndone = false;
     if (this.#isBusy || this.#chosen.length === 0 || field.value !== this.#text) return;
-    const [from, to] = [start, end].map((at, side) => {
+    const [from, to] = [isRestored ? end : start, end].map((at, side) => {
       const one = this.#chosen.find((mention) => mention.from < at && at < mention.to);
       if (!one) return at;
       if (this.#edges.length > 0) return at < this.#edges[side] ? one.from : one.to;
@@ -138,6 +143,7 @@ export class MentionField {
     const former = this.#text;
     this.draw();
     const text = this.#text;
+    this.#isUndone = inputType === "historyUndo";
     // The browser refuses a command while it runs another one.
     if (!inputType.startsWith("history")) queueMicrotask(() => this.field.value === text && this.#repair(former, text));
   }

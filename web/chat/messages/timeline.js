@@ -8,6 +8,7 @@ import { element, place } from "../widgets/dom.js";
 import { isBareForward } from "./commands.js";
 import { Tools } from "./message_tools.js";
 import { MessageView, labelsOf } from "./message_view.js";
+import { isolated } from "../text/text.js";
 import { areLabelsOutdated, dayName, dayOf } from "../text/times.js";
 
 // How many messages the window grows by, and how many are drawn at most.
@@ -26,8 +27,9 @@ const placeOf = (messages, seq) => messages.findLastIndex((message) => message.s
 // Changes when the labels of times and days have to be made again.
 let calendar = 0;
 
-/** @param {{isConversation: boolean, title: string}} room */
-const beginningOf = ({ isConversation, title: room }) => (isConversation ? tc("a conversation", "This is where {{room}} begins.", { room }) : t("This is where {{room}} begins.", { room }));
+/** @param {{isConversation: boolean, isNotes: boolean, label: string, title: string}} room */
+const beginningOf = ({ isConversation, isNotes, label, title }) =>
+  isConversation && !isNotes ? t("This is where your conversation with {{names}} begins.", { names: isolated(label) }) : t("This is where {{room}} begins.", { room: title });
 
 export class Timeline {
   #elements = new Map();

@@ -77,8 +77,8 @@ export function showWords(body, words, me, length) {
   showOwnEmoji(body);
   for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) {
     const { name = "" } = mention.dataset;
-    const shown = people.knows(name) && people.accounts.get(name)?.display_name;
-    if (shown) Object.assign(mention, { title: mention.textContent, textContent: `@${shown}` });
+    const hasDisplayName = people.knows(name) && people.accounts.get(name)?.display_name;
+    if (hasDisplayName) Object.assign(mention, { title: mention.textContent, textContent: `@${people.nameOf(name)}` });
     if (home.groups.get(name)?.includes(me)) mention.classList.add("me");
     if (!GROUPS.includes(name)) mention.dataset.person = name;
   }

@@ -4,7 +4,7 @@ import { statusOf } from "../model/home.js";
 import { keepForAll, ofAll } from "../model/memory.js";
 import { markOf, nameOf, people } from "../model/people.js";
 import { changed, chat, isModerator } from "../model/state.js";
-import { formatList, formatNumber, language, t, tn } from "../text/language.js";
+import { formatNumber, language, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { $, NARROW, element } from "../widgets/dom.js";
 import { faceOf } from "../widgets/faces.js";
@@ -60,7 +60,7 @@ export function clearMemberList() {
 function rowOf(room, name, isHere, absence) {
   const role = markOf(name) || (room.moderators.has(name) && t("moderator"));
   const notes = [name === room.me && t("you"), role, statusOf(name) && isolated(statusOf(name)), absence !== undefined && (absence ? isolated(absence) : t("away"))];
-  const note = formatList(notes.filter(Boolean).map(String), "conjunction", "narrow");
+  const note = notes.filter(Boolean).join(" · ");
   const button = element("button", { type: "button", title: `@${name}` }, nameOf(name));
   button.dataset.person = name;
   const isPresent = isHere && absence === undefined;

@@ -65,8 +65,11 @@ export function formatList(items, type = "conjunction", style = "long") {
 
 /** The first `most` of `names`, and the number of the others. @param {string[]} names @param {number} [most] */
 export function formatNames(names, most = Infinity) {
-  const shown = formatList(names.slice(0, most), "conjunction", "narrow");
-  return names.length > most ? tn("{{names}} and {{count}} more", "{{names}} and {{count}} more", { names: shown, count: names.length - most }) : shown;
+  if (names.length <= most) return formatList(names, "conjunction", "narrow");
+  // Some languages end even a narrow list with "and", so the shown names are the beginning of a longer list.
+  const parts = new Intl.ListFormat(language.tag, { style: "narrow" }).formatToParts(names.slice(0, most + 1).map(shownValue));
+  const shown = parts.slice(0, -2).map(({ value }) => value).join("");
+  return tn("{{names}} and {{count}} more", "{{names}} and {{count}} more", { names: shown, count: names.length - most });
 }
 
 /** In a right-to-left sentence, a value keeps its own direction. @template Value @param {Value} value @returns {Value | string} */
