@@ -223,6 +223,7 @@ class WorkingDay(MailCase, TeamCase):
         anna.click("#show-admin")
         anna.click(".sheet nav [name=team]")
         fill(anna, "team", team=MARKUP)
+        anna.wait_for("#admin nav h1", MARKUP)
         fill(anna, "invite-many", uses="1")
         anna.wait_for("input[name=link]")
         self.link = anna.js("return new URL(document.querySelector('input[name=link]').value).hash")

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import "./browser_globals.js";
 import { isCommand, parse } from "../chat/messages/commands.js";
 import { people } from "../chat/model/people.js";
-import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, typedMentionsIn, wireOf, withChosen } from "../chat/text/chosen.js";
+import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, shownOf, typedMentionsIn, wireOf, withChosen } from "../chat/text/chosen.js";
 import { toggled } from "../chat/text/editing.js";
 import { BOLD } from "../chat/text/pieces.js";
 import { fitsOf } from "../chat/text/typed_names.js";
@@ -18,6 +18,7 @@ const visible = (text) => text.replace(/\p{Default_Ignorable_Code_Point}/gu, "")
 
 test("the writer sees the name, and the servers get the exact user name", () => {
   assert.equal(visible(`ask ${KIM}, please`), "ask @Kim Lee, please");
+  assert.equal(shownOf(`ask ${KIM}, ${KIM.slice(6)}`), "ask @Kim Lee, Lee", "other programs get what the writer sees");
   assert.equal(wireOf(`${ANNA} Berg, **${KIM}**s ${ODD}`), "@anna\u2005Berg, **@kim-b\u200a**s @odd\u200a");
   assert.equal(wireOf(`a ${ANNA} b`, 2, 2 + ANNA.length), "@anna\u200a");
   assert.equal(wireOf(`${KIM.slice(6)} and ${ANNA.slice(0, 6)}`), "Lee and @Anna", "no invisible rest of a broken mention is sent");
@@ -57,7 +58,7 @@ test("a typed name fits those whom the servers would not find", () => {
   for (const [typed, wanted] of [
     ["Jürgen, hi", "jg 6"], ["juergen", "jg 7"], ["Groß.", "jg 4"], ["Jurgen Gross hi", "jg 12"], ["Jürgen\nGroß", "jg 6"], ["Kowalski's", "anna 8"],
     ["Kim hi", "kim-a 3,kim-b 3"], ["kim.lee hi", "kim-a 7,kim-b 7"], ["Hugo hi", ""], ["Boss", "h2 4"], ["Roth", ""], ["Hugo Roth", ""],
-    ["Jürgen Groß hi", ""], ["Anna hi", ""], ["anna berg", ""], ["李雷请看", ""], ["Jürg", ""], ["Jürgens", ""], ["kim.example.org", ""], ["kim\u2005Lee", ""], ["", ""],
+    ["Jürgen Groß hi", ""], ["anna hi", ""], ["Anna hi", "anna 4,berg 4"], ["Anna\u2005hi", ""], ["Anna Kowalski", ""], ["JG hi", ""], ["anna berg", ""], ["李雷请看", ""], ["Jürg", ""], ["Jürgens", ""], ["kim.example.org", ""], ["kim\u2005Lee", ""], ["", ""],
   ]) assert.equal(fitsOf(typed, PEOPLE, (name) => name in SHOWN).map(({ user, length }) => `${user} ${length}`).join(), wanted, typed);
 });
 

@@ -28,7 +28,7 @@ export class AdminPage extends Sheet {
     super(t("Administration"));
     const leave = element("button", { type: "button", name: "chat", onclick: () => dismiss(this.dialog) }, icon("down"), t("Back to the chat"));
     const items = sections.map(({ name, title, sign }) => element("button", { type: "button", name, onclick: () => choose(name) }, icon(sign), title));
-    this.#menu.append(leave, element("h1", {}, t("Administration"), element("small", { dir: "auto" }, teamName())), ...items);
+    this.#menu.append(leave, element("h1", {}, t("Administration"), element("small", { id: "admin-team-name", dir: "auto" }, teamName())), ...items);
     this.#menu.onkeydown = (event) => walk(event, [leave, ...items]);
     this.#showFirst = () => choose(sections[0].name);
     PHONE.onchange = () => this.dialog.open && this.dialog.matches(".at-menu") && this.showMenu();

@@ -4,13 +4,15 @@
 import { home } from "../model/home.js";
 import { shownNames } from "../model/names.js";
 import { nameOf, people } from "../model/people.js";
-import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, widened, wireOf, withChosen } from "../text/chosen.js";
+import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, shownOf, widened, wireOf, withChosen } from "../text/chosen.js";
 import { GROUPS } from "../text/text.js";
 import { element } from "../widgets/dom.js";
 import { replaceRange } from "../widgets/undoable.js";
 
 // The properties that decide where a field puts its letters.
 const LAYOUT = ["fontFamily", "fontSize", "fontWeight", "lineHeight", "letterSpacing", "wordSpacing", "padding", "borderWidth", "direction", "textAlign", "overflowWrap", "tabSize"];
+// The clipboard's format for a text with exact user names.
+const WIRE_TYPE = "application/x-roundtable-text";
 
 /** @param {string} name */
 export const isGroup = (name) => GROUPS.includes(name) || home.groups.has(name);
@@ -40,6 +42,8 @@ export class MentionField {
   #isBusy = false;
   // Whether an undo has set the selection, which the browser does after its "input".
   #isUndone = false;
+  // The text of WIRE_TYPE in the last paste.
+  #pastedWire = "";
 
   /** `node` takes the place of `field`, and contains it. @param {HTMLTextAreaElement} field */
   constructor(field) {
@@ -50,6 +54,9 @@ export class MentionField {
     field.addEventListener("beforeinput", (event) => this.#beforeInput(event));
     field.addEventListener("input", (event) => this.#afterInput(/** @type {InputEvent} */ (event)));
     for (const type of /** @type {const} */ (["copy", "cut"])) field.addEventListener(type, (event) => this.#toClipboard(event));
+    field.addEventListener("paste", ({ clipboardData }) => {
+      this.#pastedWire = clipboardData?.getData(WIRE_TYPE) ?? "";
+    });
     field.addEventListener("scroll", () => this.#copy.scrollTo(field.scrollLeft, field.scrollTop));
     new ResizeObserver(() => this.draw()).observe(field);
     this.#watchSelection();
@@ -130,7 +137,7 @@ export class MentionField {
       replaceRange(field, range, words);
     };
     const deleted = from === to && deletedAt(value, from, inputType);
-    const pasted = inputType === "insertFromPaste" && data?.replace(/\r\n?/g, "\n");
+    const pasted = inputType === "insertFromPaste" && (this.#pastedWire || data)?.replace(/\r\n?/g, "\n");
     // A comma follows a chosen name directly.
     const followsName = from === to && value[from - 1] === " " && this.#chosen.some((one) => one.to === from - 1);
     if (deleted) replace(deleted, "");
@@ -163,13 +170,14 @@ export class MentionField {
     }
   }
 
-  /** The clipboard gets user names, which mean the same account in every client. Pasting shows the names again. @param {ClipboardEvent} event */
+  /** Other programs get the names that the writer sees. A paste into a field of the chat keeps the accounts. @param {ClipboardEvent} event */
   #toClipboard(event) {
     const { field } = this;
     const range = widened(field.value, { from: field.selectionStart, to: field.selectionEnd });
     if (!event.clipboardData || chosenIn(field.value.slice(range.from, range.to)).length === 0) return;
     event.preventDefault();
-    event.clipboardData.setData("text/plain", wireOf(field.value, range.from, range.to));
+    event.clipboardData.setData("text/plain", shownOf(field.value.slice(range.from, range.to)));
+    event.clipboardData.setData(WIRE_TYPE, wireOf(field.value, range.from, range.to));
     if (event.type === "cut") replaceRange(field, range, "");
   }
 }

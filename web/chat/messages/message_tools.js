@@ -1,6 +1,8 @@
 // The buttons of a message. There is one bar for a list, which moves to the message that the user points at or has focused.
 // The bar has the frequent actions, and a menu has the others. A finger gets all of them in the menu.
 
+import { editable } from "./mention_field.js";
+import { shownOf } from "../text/chosen.js";
 import { say, warn } from "../shell/notice.js";
 import { toned } from "../text/emoji.js";
 import { t, tc } from "../text/language.js";
@@ -88,7 +90,7 @@ export class Tools {
       offered.react && hooks.quote && ["quote", tc("verb", "Quote"), () => hooks.quote(message)],
       offered.copy && ["forward", t("Forward"), async () => (await import("./forward.js")).forward(room.id, message)],
       ...hooks.marks(message),
-      ["text", t("Copy text"), () => copyText(withoutMentionMarks(wordsOf(message.text)))],
+      ["text", t("Copy text"), () => copyText(withoutMentionMarks(shownOf(editable(wordsOf(message.text)))))],
       offered.copy && ["copy", t("Copy link"), async () => (await hooks.copy(message)) && say(t("The link is copied."))],
       offered.delete && ["delete", t("Delete"), async () => (await confirmed(t("Delete this message for everybody?"), t("Delete"))) && hooks.remove(message)],
     ].filter(Boolean);

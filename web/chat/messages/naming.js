@@ -99,10 +99,10 @@ function placesIn(text) {
   return head ? [{ from: command.length, start: head.length, isAddressee: true }, ...mentions] : mentions;
 }
 
-/** The search that decides about a name. A user name needs none. @param {string} text @param {Place} place */
+/** The search that decides about a name. A user name in small letters needs none. @param {string} text @param {Place} place */
 function searchFor(text, { start, isAddressee }) {
   const word = firstWordOf(text.slice(start));
-  return word === "" || isUser(word.toLowerCase()) ? undefined : searched(word, isAddressee);
+  return word === "" || isUser(word) ? undefined : searched(word, isAddressee);
 }
 
 /** @param {string} text @param {Place} place @param {Search} [result] @returns {Fit[]} */
@@ -112,7 +112,8 @@ function fitsAt(text, { start, isAddressee }, result) {
   // After a command, a user name may also be the beginning of another person's display name.
   /** @type {string[] | undefined} */
   const rivals = isAddressee && fits.length === 0 ? parse(wireOf(text)).rivals : undefined;
-  return rivals?.map((user) => byWords(rest, known).find((fit) => fit.user === user) ?? { user, length: firstWordOf(rest).length }) ?? fits;
+  const fitOf = (/** @type {string} */ user) => byWords(rest, known).find((fit) => fit.user === user) ?? { user, length: firstWordOf(rest).length };
+  return rivals?.map(fitOf).sort((a, b) => b.length - a.length) ?? fits;
 }
 
 /** Resolves to the writer's choice, to "typed", or to undefined if the dialog was closed. @param {string} name @param {Fit[]} fits @param {boolean} mayStay @returns {Promise<Fit | "typed" | undefined>} */

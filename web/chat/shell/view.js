@@ -62,7 +62,7 @@ function showTalk() {
 
 function showPlaces(inboxBadge, rooms) {
   const { session, roster, role } = chat;
-  write("cluster", teamName());
+  for (const id of ["cluster", "admin-team-name"]) if ($(id)) write(id, teamName());
   drawLogo();
   $("show-later").hidden = $("send-later").hidden = !home.isKept;
   $("show-inbox").hidden = !roster.isKept;

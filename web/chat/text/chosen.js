@@ -33,6 +33,9 @@ export function chosenIn(text) {
 /** `text` with `textOf(range)` in place of each of the ordered `ranges`. @template {Range} T @param {string} text @param {T[]} ranges @param {(range: T) => string} textOf */
 const spliced = (text, ranges, textOf) => ranges.map((range, at) => text.slice(ranges[at - 1]?.to ?? 0, range.from) + textOf(range)).join("") + text.slice(ranges.at(-1)?.to ?? 0);
 
+/** The text of a field as the writer sees it, for other programs. @param {string} text */
+export const shownOf = (text) => spliced(text, chosenIn(text), ({ label }) => `@${label}`).replace(REMAINS, "");
+
 /** Every "@" that the servers read as a possible mention. Each chosen one counts as a short name. @param {string} text */
 function signsIn(text) {
   const masked = spliced(text, chosenIn(text), ({ from, to }) => "@a".padEnd(to - from, END));

@@ -54,8 +54,13 @@ export function fitsOf(text, people, isUser) {
   const [word, whole] = [firstWordOf(text), byWholeName(text, people)];
   const isUserName = isUser(word.normalize("NFKC").toLowerCase());
   if (whole.length > 1 && !(isUserName && whole[0].length <= word.length)) return whole;
-  if (whole.length > 0 || isUserName || /^[\w-]+[\u2005\u200a]/.test(text)) return [];
+  if (/^[\w-]+[\u2005\u200a]/.test(text) || whole[0]?.length > word.length || isUser(word)) return [];
   const fits = byWords(text, people);
   const longest = Math.max(0, ...fits.map(({ length }) => length));
-  return fits.filter(({ length }) => length === longest);
+  const best = fits.filter(({ length }) => length === longest);
+  if (whole.length === 0 && !isUserName) return best;
+  // The servers would take "@Anna" for the account "anna", although other people have that first name.
+  const found = people.find(({ name }) => name === (isUserName ? word.normalize("NFKC").toLowerCase() : whole[0].user));
+  if (!found || found.disabled || best.every(({ user }) => user === found.name)) return [];
+  return best.some(({ user }) => user === found.name) ? best : [...best, { user: found.name, length: word.length }];
 }
