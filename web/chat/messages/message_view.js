@@ -61,7 +61,7 @@ export class MessageView {
     this.name = element("b");
     this.name.dataset.person = message.sender;
     this.mark = element("span", { className: "standing" });
-    this.status = element("small", { className: "status", dir: "auto" });
+    this.status = element("span", { className: "status", dir: "auto" });
     this.body = element("div", { className: "body", dir: "auto" });
     this.head = element("p", { className: "head" }, this.name, this.mark, this.status, " ", element("time", labelsOf(at)));
     this.node = element("li", { className: "message", tabIndex: -1 }, this.head, this.body);
