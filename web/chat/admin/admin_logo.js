@@ -12,7 +12,7 @@ const LOGO_BYTES_MAX = 512 * 1024;
 // Phones round the corners of an icon.
 const MARGIN_PIXELS = 40;
 
-/** The whole picture on a white square, because a home screen shows transparent parts in black. @param {File} file @returns {Promise<Blob | null>} */
+/** The whole picture on a white square, because a home screen shows transparent parts in black. @param {File} file @returns {Promise<Blob>} */
 async function iconOf(file) {
   // Unlike createImageBitmap, an image also reads SVG. It runs no script of that file.
   const image = element("img", { src: URL.createObjectURL(file) });
@@ -24,10 +24,10 @@ async function iconOf(file) {
   const pen = Object.assign(/** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d")), { fillStyle: "white", imageSmoothingQuality: "high" });
   pen.fillRect(0, 0, LOGO_PIXELS, LOGO_PIXELS);
   pen.drawImage(image, (LOGO_PIXELS - width) / 2, (LOGO_PIXELS - height) / 2, width, height);
-  /** @type {(type: string) => Promise<Blob | null>} */
-  const encoded = (type) => new Promise((resolve) => canvas.toBlob(resolve, type, 0.9));
+  /** @type {(type: string) => Promise<Blob>} */
+  const encoded = (type) => new Promise((resolve, reject) => canvas.toBlob((blob) => (blob ? resolve(blob) : reject(new Error(t("This browser cannot read that picture.")))), type, 0.9));
   const exact = await encoded("image/png");
-  return exact && exact.size <= LOGO_BYTES_MAX ? exact : encoded("image/jpeg");
+  return exact.size <= LOGO_BYTES_MAX ? exact : encoded("image/jpeg");
 }
 
 /** @param {string} [path] of the present logo */
