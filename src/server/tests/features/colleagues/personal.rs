@@ -1,7 +1,7 @@
 //! The sections of a sidebar, and the end of a status. `tests/operation/test_personal.py` has backups, archives and the logo.
 
 use super::*;
-use crate::domain::content::personal::SECTIONS_MAX;
+use crate::domain::content::personal::{SECTIONS_MAX, STATUS_MS_MAX};
 
 const HOUR_MS: u64 = 3_600_000;
 const YEAR_MS: u64 = 365 * 24 * HOUR_MS;
@@ -98,9 +98,10 @@ fn nobody_gets_a_status_after_its_end() {
     team.done(&bob, "PROFILE", "", json!({"status": "from an older client"}));
     team.cluster.advance(2000);
     assert_eq!(team.status_of_bob(), "from an older client");
-    for change in
-        [json!({"status_lasts_ms": 1}), json!({"status": "x", "status_lasts_ms": u64::MAX})]
-    {
+    for change in [
+        json!({"status_lasts_ms": 1}),
+        json!({"status": "x", "status_lasts_ms": STATUS_MS_MAX + 1}),
+    ] {
         assert_eq!(team.refused(&bob, "PROFILE", "", change), "INVALID_FIELD");
     }
     team.check_states();
