@@ -64,7 +64,7 @@ class Team(Case):
         page.until("both are links", lambda: page.js("return [...document.querySelectorAll('.room-link')].map((one) => one.hash)") == ["#sales-2", "#sales"])
 
         self.warns("/invite Anna Berg ", "You invited Anna Berg")
-        self.asks("/msg Anna Berg hello", ["anna", "berg"])
+        self.asks("/msg Anna Berg hello", ["berg", "anna"])
         page.type("#field", "/msg Hugo Roth hello" + ENTER)
         page.wait_for("#title", "Hugo Roth")
         self.warns("ask @Anna Berg first", "Anna Berg is not in this conversation")
