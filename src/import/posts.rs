@@ -199,7 +199,7 @@ impl Sender<'_> {
             Some(Uploaded::As(number)) => Some(number),
             _ => None,
         };
-        Ok(Some(preview.with_picture(number)))
+        Ok(Some(preview.with_picture(number).into()))
     }
 
     /// Whether the servers can store `preview`. If not, this reports it as lost.

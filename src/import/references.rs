@@ -88,7 +88,7 @@ impl Sender<'_> {
             if let ImportItem::Timer(_, timer) = &mut item {
                 let preview =
                     timer.link_preview.take().filter(|preview| self.takes_preview(preview));
-                timer.link_preview = preview.map(|preview| preview.with_picture(None));
+                timer.link_preview = preview.map(|preview| preview.with_picture(None).into());
             }
             self.link.as_mut().map_or(Ok(()), |cluster| cluster.push(item))?;
         }

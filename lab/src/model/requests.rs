@@ -92,6 +92,12 @@ pub(super) fn click_on(chat: &Value, value: &Value) -> Value {
     frame("COMMAND", chat["room_id"].as_str().unwrap_or_default(), click)
 }
 
+/// The content of the TIMER with which `who` sets the timer `number`. In the conversation with oneself, a timer is a reminder.
+fn new_timer(who: &str, place: &str, number: usize) -> Value {
+    let what = if partners(place) == Some([who; 2]) { "reminder" } else { "message" };
+    json!({"kind": "set", "id": format!("t{number}"), "what": what, "at": FAR_MS, "text": "draft"})
+}
+
 /// The frame for `deed`. `target` is the CHAT of the message that it is about, for a quotation the answer to QUOTATION,
 /// and for a preview the number of its picture.
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
@@ -122,13 +128,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::PutInSection(..) => profile_of(deed),
         Deed::PostLink(_, new, _) => ("CHAT", with_preview(*new, target, &text(new)).into()),
         Deed::EnablePreviews => ("TEAM", json!({"kind": "link_previews", "enabled": true})),
-        Deed::SetTimer(place, it) => {
-            let what = if partners(place) == Some([who; 2]) { "reminder" } else { "message" };
-            (
-                "TIMER",
-                json!({"kind": "set", "id": format!("t{it}"), "what": what, "at": FAR_MS, "text": "draft"}),
-            )
-        }
+        Deed::SetTimer(place, number) => ("TIMER", new_timer(who, place, *number)),
         Deed::CancelTimer(it) => ("TIMER", json!({"kind": "cancel", "id": format!("t{it}")})),
         Deed::FireTimer(it, new) => (
             "TIMER",

@@ -49,7 +49,7 @@ fn section(command: &Command, shared: &[String]) -> String {
         writeln!(
             text,
             "\n[Shared options](#shared-options): {}.",
-            Vec::from_iter(flags).join(", ")
+            flags.collect::<Vec<_>>().join(", ")
         )
         .unwrap();
     }
@@ -72,7 +72,8 @@ fn the_generated_page_has_every_command() {
         all.filter(|(arg, _)| !arg.is_positional()).map(|(_, row)| row).collect();
     let count = |row: &String| options.iter().filter(|other| *other == row).count();
     let flag = |row: &String| row.split([' ', '`']).nth(2).map(String::from);
-    let mut shared = Vec::from_iter(options.iter().filter(|row| count(row) >= SHARED_BY).cloned());
+    let mut shared: Vec<_> =
+        options.iter().filter(|row| count(row) >= SHARED_BY).cloned().collect();
     // Of the options with one name, only the most common one is shared.
     shared.sort_by_key(|row| (flag(row), std::cmp::Reverse(count(row))));
     shared.dedup_by_key(|row| flag(row));

@@ -22,6 +22,8 @@ const UNITS: [(&str, u64, &str); 11] = [
     ("year", 365 * DAY_MS, "years"),
 ];
 
+type Operation = fn(u64, u64) -> u64;
+
 /// The right side of the definition of `name` in `source`.
 fn definition<'a>(source: &'a str, name: &str) -> Option<&'a str> {
     let start = [':', ' '].iter().find_map(|end| source.find(&format!("const {name}{end}")))?;
@@ -38,7 +40,7 @@ fn value_of(expression: &str, source: &str) -> u64 {
         return factor * value(count.trim_end_matches(')'));
     }
     // The operators that bind least come first.
-    let operators: [(&str, fn(u64, u64) -> u64); 5] = [
+    let operators: [(&str, Operation); 5] = [
         ("<<", |left, right| left << right),
         ("+", |left, right| left + right),
         ("-", |left, right| left - right),

@@ -91,8 +91,8 @@ impl LinkPreview {
     }
 
     /// The same card with another `picture`.
-    pub(crate) fn with_picture(&self, picture: Option<Index>) -> Box<Self> {
-        Box::new(Self { picture, ..self.clone() })
+    pub(crate) fn with_picture(&self, picture: Option<Index>) -> Self {
+        Self { picture, ..self.clone() }
     }
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn with_preview(content: &str, preview: Option<&LinkPreview>) -> Stri
     ChatText::with_json_tag(content, ChatText::PREVIEW, preview)
 }
 
-/// LINK_PREVIEW from a client.
+/// `LINK_PREVIEW` from a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct PreviewRequest {
     pub(crate) url: String,
@@ -119,7 +119,7 @@ pub(crate) struct PreviewRequest {
     pub(crate) piece: Option<usize>,
 }
 
-/// LINK_PREVIEW, the answer. It is empty if the link has no card, or the piece is gone.
+/// `LINK_PREVIEW`, the answer. It is empty if the link has no card, or the piece is gone.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct PreviewAnswer {

@@ -290,7 +290,7 @@ impl Archivist<'_> {
             edited_ms: details.edited_ms,
             reactions: details.reactions,
             panel: details.panel,
-            link_preview: details.link_preview.map(|preview| preview.with_picture(None)),
+            link_preview: details.link_preview.map(|preview| preview.with_picture(None).into()),
             link_picture,
             files: details.files.into_iter().map(file).collect(),
         }))

@@ -41,7 +41,7 @@ fn table() -> String {
         let ((name, help), kind) =
             (help.split_once(' ').unwrap(), kind.rsplit(' ').next().unwrap());
         let labels = sample.split(['{', ',']).filter_map(|label| label.split_once('='));
-        let labels = Vec::from_iter(labels.map(|(key, _)| format!("`{key}`"))).join(", ");
+        let labels = labels.map(|(key, _)| format!("`{key}`")).collect::<Vec<_>>().join(", ");
         writeln!(table, "| `{name}` | {labels} | {kind} | {help} |").unwrap();
     }
     table

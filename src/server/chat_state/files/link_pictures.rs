@@ -34,7 +34,7 @@ impl Files {
             let known = KnownFile::clone(&self.by_number[&number]);
             self.insert(number, KnownFile { owner, ..known }.into());
         }
-        Some(preview.with_picture(picture))
+        Some(preview.with_picture(picture).into())
     }
 
     /// Removes the card from `details`, and its picture from the files.

@@ -49,7 +49,7 @@ impl Rights<'_> {
             SectionAction::Add { .. } if position.is_ok() => {}
             SectionAction::Add { .. } if sections.len() >= SECTIONS_MAX => return Err(TOO_MANY),
             SectionAction::Add { name } => {
-                sections.push(Section { id, name, ..Section::default() })
+                sections.push(Section { id, name, ..Section::default() });
             }
             SectionAction::Rename { name } => sections[position?].name = name,
             SectionAction::Collapse { collapsed } => sections[position?].collapsed = collapsed,

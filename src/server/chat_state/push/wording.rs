@@ -60,7 +60,7 @@ impl Wording<'_> {
         let parts = quoted.iter().map(|quoted| match quoted {
             Quoted::Shown { author, message, .. } => {
                 let text = super::news::beginning_of(&self.text_of(&message.content));
-                format!("{author}: {}", Vec::from_iter(text.split_whitespace()).join(" "))
+                format!("{author}: {}", text.split_whitespace().collect::<Vec<_>>().join(" "))
             }
             Quoted::Hidden => self.language.translate("a message that you cannot read", &[]),
             Quoted::Gone => {
@@ -88,7 +88,7 @@ impl Wording<'_> {
                 _ => line.into(),
             }
         });
-        Vec::from_iter(lines).join("\n")
+        lines.collect::<Vec<_>>().join("\n")
     }
 
     /// Whether the page calls somebody `name`. To a display name that several people have, it adds the user name.
@@ -160,7 +160,7 @@ impl Wording<'_> {
         let alone = subject.strip_suffix(" is not notified").map(|mention| (mention, ""));
         let (mention, names) = alone.or_else(|| subject.split_once(" does not notify "))?;
         let names = names.split(", ").map(|user| self.people.of_user(user).unwrap_or(user));
-        let names = Vec::from_iter(names).join(", ");
+        let names = names.collect::<Vec<_>>().join(", ");
         // The page has these six sentences.
         let subject = if alone.is_some() { "is not notified" } else { "does not notify {{names}}" };
         let sentence =

@@ -75,7 +75,7 @@ impl Mirror<'_> {
                     files: FileCopy::named(files).cloned().collect(),
                     link_preview: details
                         .link_preview
-                        .map(|preview| FileCopy::renumbered(&preview, files)),
+                        .map(|preview| FileCopy::renumbered(&preview, files).into()),
                     ..details
                 };
                 self.store_copy(

@@ -34,7 +34,7 @@ pub(crate) struct FileCopy {
 
 impl FileCopy {
     /// `preview` with the number that its picture has among `files`.
-    pub(super) fn renumbered(preview: &LinkPreview, files: &[Self]) -> Box<LinkPreview> {
+    pub(super) fn renumbered(preview: &LinkPreview, files: &[Self]) -> LinkPreview {
         preview.with_picture(files.iter().find(|file| file.is_of_link).map(|file| file.shared.file))
     }
 

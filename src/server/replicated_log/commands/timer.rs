@@ -21,7 +21,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         && let Some(preview) = timer.link_preview.take()
     {
         preview.check().map_err(|reason| invalid(msg, &reason))?;
-        timer.link_preview = storage.people.has_link_previews().then(|| preview.with_picture(None));
+        timer.link_preview =
+            storage.people.has_link_previews().then(|| preview.with_picture(None).into());
     }
     let mut entry = request.entry(&asked);
     match asked {

@@ -1,4 +1,4 @@
-//! LINK_PREVIEW: an account asks its server for the [card of a link](crate::domain::content::link_preview). A thread fetches the page.
+//! `LINK_PREVIEW`: an account asks its server for the [card of a link](crate::domain::content::link_preview). A thread fetches the page.
 //!
 //! ```text
 //!   {url} ─▶ limits ─▶ job ─▶ thread `preview` ─▶ fetched ─▶ {preview, pieces}        {url, piece} ─▶ {piece}
@@ -105,7 +105,7 @@ impl Previews {
         let (preview, pieces) = found.unzip();
         let pieces = pieces.unwrap_or_default();
         let answer = PreviewAnswer { preview, pieces: pieces.len() as u64, piece: None };
-        if !pieces.is_empty() && core.conns.get(&conn).is_some() {
+        if !pieces.is_empty() && core.conns.contains_key(&conn) {
             self.pictures.push_front((conn, url, pieces));
             self.pictures.truncate(PICTURES_MAX);
         }
@@ -178,7 +178,7 @@ pub(crate) fn with_usable_card(
     });
     let usable = (storage.people.has_link_previews() && storage.is_logged_in(session, user))
         .then(|| preview.with_picture(picture.map(|upload| upload.shared.file)));
-    Ok(with_preview(content, usable.as_deref()))
+    Ok(with_preview(content, usable.as_ref()))
 }
 
 #[cfg(test)]

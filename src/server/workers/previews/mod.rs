@@ -1,4 +1,4 @@
-//! Fetches the pages that [LINK_PREVIEW](crate::server::replicated_log::services::link_previews) asks for.
+//! Fetches the pages that [`LINK_PREVIEW`](crate::server::replicated_log::services::link_previews) asks for.
 //!
 //! ```text
 //!   node ── job ──▶ thread `preview`: visit ── one GET at a time ──▶ client ──▶ a public address
@@ -52,7 +52,7 @@ pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
 
 fn answer(shell: &Shell, job: PreviewJob, found: Option<Fetched>) {
     shell.step_engine(|engine, core, step| {
-        engine.services.link_previews.fetched(core, job, found, step)
+        engine.services.link_previews.fetched(core, job, found, step);
     });
 }
 
