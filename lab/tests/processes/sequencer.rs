@@ -70,7 +70,11 @@ fn a_leader_that_stops_hands_over_before_it_leaves() {
     let successor =
         ["n1", "n2"].into_iter().find(|id| log.contains(&format!("stops, and asks {id} to lead")));
     let successor = successor.unwrap_or_else(|| panic!("nobody was asked:\n{log}"));
-    assert!(log.contains(&format!("{successor} leads in term 2")), "{log}");
+    // On a busy machine, the first election may need several terms.
+    let own_term =
+        (1..100).rfind(|term| log.contains(&format!("this server leads in term {term}\n")));
+    let next_term = own_term.unwrap_or_else(|| panic!("n3 never led:\n{log}")) + 1;
+    assert!(log.contains(&format!("{successor} leads in term {next_term}")), "{log}");
     assert!(!log.contains("no server took over"), "{log}");
     sleep(QUIET);
     println!("longest wait for an ACK while the leader stops: {:?}", talk.longest_silence(since));
