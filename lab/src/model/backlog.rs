@@ -68,6 +68,11 @@ impl Backlog {
         self.replay(self.done.iter().chain(self.waiting.iter().map(|it| &it.0)).chain([next])).0
     }
 
+    /// The chat if all that waits succeeds.
+    pub(super) fn with_waiting(&self) -> Chat {
+        self.replay(self.done.iter().chain(self.waiting.iter().map(|(attempt, _)| attempt))).0
+    }
+
     /// The chat after `next`, if its site has heard nothing of the others.
     pub(super) fn at_its_site(&self, next: &Attempt) -> Chat {
         self.replay(self.done.iter().filter(|it| it.site == next.site).chain([next])).0

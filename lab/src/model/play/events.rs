@@ -76,11 +76,7 @@ impl Player {
 
             Event::Day => return self.pass_day(),
             Event::Heal | Event::RemoveSite(..) | Event::MovePerson(..) | Event::MoveRoom(..) => {}
-            Event::AddAccount(name, site) => {
-                self.clients.add_account(name, Role::Member, *site)?;
-                self.backlog.agreed.add_person(name, Role::Member, *site);
-                self.judge.allow(&self.backlog.agreed);
-            }
+            Event::AddAccount(name, site) => self.add_account(name, *site)?,
             Event::RollBack(site) | Event::Restore(site) => {
                 self.go_back(*site, &before.backups[site])?;
             }
@@ -115,6 +111,15 @@ impl Player {
         self.judge.allow(&self.situation.chat);
         self.look()?;
         self.check_settings()
+    }
+
+    fn add_account(&mut self, name: &str, site: Site) -> Checked {
+        self.clients.add_account(name, Role::Member, site)?;
+        self.backlog.agreed.add_person(name, Role::Member, site);
+        self.judge.allow(&self.backlog.agreed);
+        // The other people were allowed this state when the last deed began.
+        self.judge.allow_person(name, &self.backlog.with_waiting());
+        Ok(())
     }
 
     /// In a whole chat, waits until the servers of each site use the settings of the model.
