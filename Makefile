@@ -64,7 +64,7 @@ textbook-test: ### run the textbook's tests alone
 chat cluster: export ROUNDTABLE_PAGE_FOLDER ?= $(CURDIR)/web
 chat: DATA = data/chat
 chat: build ### run the whole chat on three servers until ctrl-c, and print the first admin's link
-	@exec sh scripts/chat.sh "$(PROGRAM)" $(call quote,$(DATA)) '$(PORT1)' '$(PORT2)' '$(PORT3)' $(OPTIONS)
+	@FIRST_ADMIN=$(call quote,$(FIRST_ADMIN)) exec sh scripts/chat.sh "$(PROGRAM)" $(call quote,$(DATA)) '$(PORT1)' '$(PORT2)' '$(PORT3)' $(OPTIONS)
 
 cluster: build ### run three servers of DESIGN for guests, their logs prefixed, until ctrl-c
 	@DATA=$(call quote,$(DATA)) exec sh scripts/cluster.sh "$(PROGRAM)" $(PORT1) $(PORT2) $(PORT3) -- $(SERVER_OPTIONS)
