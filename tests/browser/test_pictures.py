@@ -158,7 +158,7 @@ class Players(Case):
         # A program does not tell the size of its picture.
         page.js(MAKE, "image/png", "chart.png")
         team.share(bot, base64.b64decode(page.js("return file.bytes().then((bytes) => bytes.toBase64())")), "chart.png")
-        page.until("the picture has no bars", lambda: shown(page, "chart.png") == [420, 280, 1200, 800])
+        page.until("the picture has no bars", lambda: shown(page, "chart.png") == [360, 240, 1200, 800])
         page.picture("players")
 
         team.share(bot, sound.getvalue(), "no-picture.mp4")
