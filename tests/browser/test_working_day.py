@@ -90,6 +90,15 @@ def confirm(page, form):
     page.click("dialog .danger")
 
 
+def await_logout(page, admin):
+    """On a busy machine, the admin's login may be too old by now to count as proof."""
+    proof, shows = "[name=proof] [name=password]", "return document.querySelector(arguments[0])?.checkVisibility()"
+    page.until("the login ends, or the admin is asked for proof", lambda: page.js(shows, "#password") or admin.js(shows, proof))
+    if admin.js(shows, proof):
+        admin.type(proof, PASSWORD + ENTER)
+    page.wait_for("#password")
+
+
 def expect_label(page, room, label):
     page.until(f"the list says {label!r}", lambda: page.label(room) == label)
 
@@ -563,5 +572,5 @@ class WorkingDay(MailCase, TeamCase):
         for page, name, action in ((li, "@li", "disable"), (jose, "@jose", "reset")):
             open_account(anna, name)
             confirm(anna, action)
-            page.wait_for("#password")
+            await_logout(page, anna)
             anna.click("dialog.sheet [title=Close]")
