@@ -123,6 +123,7 @@ class Page(MailCase):
 
         page.reload()
         page.server()
+        page.click("#admin [title=Close]")
         page.own_menu("#show-mail")
         page.type("[name=address] input", "alcie@example.org" + ENTER)
         page.type("[name=proof] [name=password]", PASSWORD + ENTER)
