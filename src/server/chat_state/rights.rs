@@ -6,6 +6,7 @@
 //! | write there? | [`Rights::check_writing`] |
 //! | manage it? | [`Rights::check_managing`] |
 //! | know of that person? | [`Rights::may_know_user`] |
+//! | see that person online? | [`Rights::may_see_online`] |
 //! | be notified? | [`Rights::is_notified`], and for a whole message [`Rights::reach`] |
 //!
 //! Reading is checked first. So a refusal tells an outsider nothing about a private room.
@@ -196,6 +197,13 @@ impl<'a> Rights<'a> {
             || user == other
             || self.marks.followed_by(user).any(|room_id| self.members(room_id).contains(other))
             || self.messages.has_room(&conversation(user, other))
+    }
+
+    /// Whether `user` may see that `other` is online. A conversation outlasts a removed account, but tells a restricted guest nothing
+    /// about who uses that name now.
+    pub(crate) fn may_see_online(self, user: &str, other: &str) -> bool {
+        let is_removed = || self.people.knows_account(other) && !self.people.has_account(other);
+        !self.people.is_restricted(user) || self.may_know_user(user, other) && !is_removed()
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.

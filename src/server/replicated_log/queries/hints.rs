@@ -57,7 +57,7 @@ impl Watcher {
             hidden.extend(
                 self.names
                     .iter()
-                    .filter(|it| !storage.rights().may_know_user(&self.user, it))
+                    .filter(|it| !storage.rights().may_see_online(&self.user, it))
                     .cloned(),
             );
         }
@@ -189,7 +189,7 @@ pub(crate) fn end_forbidden_watches(storage: &ReplicatedStorage, core: &mut Core
             &storage.session(session).filter(|it| storage.people.is_restricted(&it.user))?.user;
         Some((
             session.clone(),
-            names.iter().filter(|it| storage.rights().may_know_user(user, it)).cloned().collect(),
+            names.iter().filter(|it| storage.rights().may_see_online(user, it)).cloned().collect(),
         ))
     });
     for (session, names) in guests.collect::<Vec<_>>() {

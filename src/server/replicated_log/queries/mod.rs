@@ -77,7 +77,7 @@ pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -
     };
     core.answer_users(
         request,
-        |other| engine.storage.rights().may_know_user(request.user, other),
+        |other| engine.storage.rights().may_see_online(request.user, other),
         complete,
     )
 }
