@@ -60,7 +60,7 @@ use roundtable::server::Design;
 mod bare;
 mod bots;
 mod chat;
-mod crowd;
+pub(crate) mod crowd;
 mod dialect;
 mod failover;
 pub mod figures;

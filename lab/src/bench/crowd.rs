@@ -14,24 +14,24 @@ use std::time::Duration;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
 
 use super::chat::OTHER_FILES;
-use super::dialect::Dialect;
 use super::format::{aligned, bytes, duration, grouped};
-use super::gauge::{cpu_of, raise_open_files, thread_cpu};
-use super::links::Links;
-use super::speech::Heard;
+use super::gauge::{cpu_of, raise_open_files};
 use super::team::{Settings, create_accounts, start};
 use super::watch::{Halt, Watch};
 use crate::local_cluster::{LocalCluster, ServerProcess};
 use ledger::Ledger;
 use page::{Page, Stage};
+use sockets::Sockets;
 
 pub(super) mod day;
 mod ledger;
 mod page;
+pub(crate) mod relay;
 mod scan;
 mod silence;
+mod sockets;
 
-/// Times are nanoseconds on the clock of [`Links`].
+/// Times are nanoseconds on the clock of [`Sockets`].
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1000 * MS;
 /// How often the timers of the pages are checked.
@@ -42,6 +42,8 @@ const SETTLE: u64 = 1500 * MS;
 const WAIT_MAX: u64 = 180 * SECOND;
 /// How many people log in at the same time, before the work begins.
 const LOGINS_AT_ONCE: usize = 50;
+/// How many first logins may take [`WAIT_MAX`].
+const LOGINS_PER_WAIT: usize = 8000;
 /// How many logins are measured.
 const SAMPLE: usize = 400;
 /// The mean time between two logouts of a person.
@@ -98,10 +100,8 @@ pub(super) fn run(settings: &Settings, watch: &mut Watch) -> Result<String, Halt
 /// The people and their servers.
 struct Crowd {
     cluster: LocalCluster,
-    links: Links,
+    sockets: Sockets,
     pages: Vec<Page>,
-    /// The page of each connection that was ever opened.
-    owners: Vec<usize>,
     ledger: Ledger,
     rng: fastrand::Rng,
     next_tick: u64,
@@ -113,7 +113,9 @@ struct Crowd {
 
 impl Crowd {
     fn arrive(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Self, Halt> {
-        raise_open_files(people as u64 + OTHER_FILES)?;
+        let fitting = roundtable::open_files::most().saturating_sub(OTHER_FILES).max(1);
+        let per_process = people.div_ceil(settings.processes).min(fitting as usize);
+        raise_open_files(per_process as u64 + OTHER_FILES)?;
         let cluster = start(settings, watch)?;
         let key = cluster.key().ok_or_else(|| Halt::failed("the cluster has no key"))?;
         let pages: Vec<_> =
@@ -121,14 +123,13 @@ impl Crowd {
         watch.begin("accounts are created")?;
         let users = pages.iter().map(|page| page.user.as_str());
         create_accounts(users, cluster.servers()[0].address(), ClientTls::with_key(key)?, watch)?;
-        let tls = ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()))?;
-        let links = Links::speaking(Dialect::Frames, Some(tls))?;
+        let trust = Trust::Cluster(Authority::new(key)?.fingerprint());
+        let sockets = Sockets::new(trust, people, per_process)?;
         let (ledger, rng) = (Ledger::default(), fastrand::Rng::with_seed(1));
         let mut crowd = Self {
             cluster,
-            links,
+            sockets,
             pages,
-            owners: Vec::new(),
             ledger,
             rng,
             next_tick: 0,
@@ -142,7 +143,8 @@ impl Crowd {
 
     /// Logs in all people who are out.
     fn log_in(&mut self, watch: &mut Watch) -> Result<(), Halt> {
-        let are_in = self.run_until(WAIT_MAX, watch, |crowd, now| {
+        let limit = WAIT_MAX * self.pages.len().div_ceil(LOGINS_PER_WAIT) as u64;
+        let are_in = self.run_until(limit, watch, |crowd, now| {
             let busy = crowd.pages.iter().filter(|it| ![Stage::Out, Stage::In].contains(&it.stage));
             let free = LOGINS_AT_ONCE.saturating_sub(busy.count());
             let out = crowd.pages.iter_mut().filter(|it| it.stage == Stage::Out);
@@ -165,7 +167,7 @@ impl Crowd {
         let step = (self.pages.len() / SAMPLE).max(2);
         self.pages.iter_mut().step_by(step).for_each(Page::log_out);
         self.settle(watch)?;
-        let read = |it: &Self| [it.cpu(), it.ledger.bytes as f64, it.links.now() as f64];
+        let read = |it: &Self| [it.cpu(), it.ledger.bytes as f64, it.sockets.now() as f64];
         let mut readings = vec![read(self)];
         for phase in [Self::settle, Self::log_in, Self::settle] {
             phase(self, watch)?;
@@ -177,10 +179,10 @@ impl Crowd {
         Ok([(cpu - idle).max(0.0), bytes].map(|it| it / self.pages.len().div_ceil(step) as f64))
     }
 
-    /// Lets the people work, and kills the leader. Returns the processor time of the servers and of this thread during the failover.
+    /// Lets the people work, and kills the leader. Returns the processor time of the servers and of the load during the failover.
     fn work(&mut self, settings: &Settings, watch: &mut Watch) -> Result<[f64; 2], Halt> {
         let (lasts, people) = (settings.lasts.as_nanos() as u64, self.pages.len() as u64);
-        let began = self.links.now();
+        let began = self.sockets.now();
         self.pages.iter_mut().for_each(|page| page.begin_work(began));
         let mut habits: Vec<Habit> = vec![
             (began, settings.crowd_every.as_nanos() as u64 / people, Page::write_to_some),
@@ -194,16 +196,16 @@ impl Crowd {
         })?;
         watch.begin("the leader is killed")?;
         let leader = self.leader()?;
-        let killed = self.links.now();
+        let killed = self.sockets.now();
         self.cluster.server(leader).kill();
         let moved = self.pages.iter_mut().filter(|page| page.server == leader);
         let moved = moved.map(|it| usize::from(it.lose_server(killed, &mut self.ledger))).sum();
         habits.push((killed, 50 * MS, Page::write_to_some));
-        let (before, mut after) = ([self.cpu(), thread_cpu()], None);
+        let (before, mut after) = ([self.cpu(), self.sockets.cpu()], None);
         self.run_until(lasts + WAIT_MAX, watch, |crowd, now| {
             crowd.act(&mut habits, now);
             if crowd.ledger.moves.len() >= moved {
-                after.get_or_insert_with(|| [crowd.cpu(), thread_cpu()]);
+                after.get_or_insert_with(|| [crowd.cpu(), crowd.sockets.cpu()]);
             }
             after.is_some() && now >= began + lasts
         })?;
@@ -258,10 +260,10 @@ impl Crowd {
         watch: &mut Watch,
         mut is_done: impl FnMut(&mut Self, u64) -> bool,
     ) -> Result<bool, Halt> {
-        let began = self.links.now();
+        let began = self.sockets.now();
         loop {
             self.read()?;
-            let now = self.links.now();
+            let now = self.sockets.now();
             if now < self.next_tick {
                 continue;
             }
@@ -284,18 +286,18 @@ impl Crowd {
     /// Passes what has arrived to the pages, and sends their requests.
     fn read(&mut self) -> Result<(), Halt> {
         let mut touched = Vec::new();
-        self.links.wait(Duration::from_nanos(TICK), |place, now, heard| {
-            let page = &mut self.pages[self.owners[place]];
-            match heard {
+        self.sockets.wait(Duration::from_nanos(TICK), |number, now, frame| {
+            let page = &mut self.pages[number];
+            match frame {
                 _ if !page.is_connected() => {}
-                Heard::Frame(body) => page.hear(body, now, &mut self.ledger),
-                _ => page.retry("a closed connection", now, &mut self.ledger),
+                Some(body) => page.hear(body, now, &mut self.ledger),
+                None => page.retry("a closed connection", now, &mut self.ledger),
             }
-            touched.push(self.owners[place]);
+            touched.push(number);
         })?;
         touched.dedup();
         self.ledger.reads += touched.len();
-        let now = self.links.now();
+        let now = self.sockets.now();
         touched.into_iter().for_each(|number| self.serve(number, now));
         Ok(())
     }
@@ -306,18 +308,17 @@ impl Crowd {
         if !page.is_connected()
             && let Some(place) = page.place.take()
         {
-            self.links.close(place);
+            self.sockets.close(place);
         }
         if matches!(page.stage, Stage::Waiting(until) if until <= now) {
             let address = self.cluster.servers()[page.server].address();
-            let opened = (self.hanging != Some(page.server)).then(|| self.links.open(address));
+            let is_up = self.hanging != Some(page.server);
+            let opened = is_up.then(|| self.sockets.open(number, address));
             let Some(Ok(place)) = opened else { return page.move_on(now) };
-            self.owners.push(number);
             page.connected(place, address);
         }
         if let Some(place) = page.place.filter(|_| !page.out.is_empty()) {
-            self.links.say(place, |out| out.append(&mut page.out));
-            self.links.flush(place);
+            self.sockets.send(place, &mut page.out);
         }
     }
 }

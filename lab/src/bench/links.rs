@@ -27,6 +27,9 @@ use socket::{Socket, without_checks};
 /// The size of the read buffer.
 const READ_BYTES: usize = 256 * 1024;
 
+/// The poller's key for input that the caller reads by itself.
+const FOREIGN: usize = usize::MAX - 1;
+
 /// One connection.
 #[derive(Debug)]
 struct Link {
@@ -147,6 +150,11 @@ impl Links {
         self.poller.tick(interval)
     }
 
+    /// Makes [`wait`](Self::wait) return while `input` can be read.
+    pub(super) fn wake_for(&self, input: impl std::os::fd::AsFd) -> io::Result<()> {
+        self.poller.add(input, FOREIGN)
+    }
+
     /// Waits at most `limit` for data. Passes each frame to `hear`, with its connection and the time when it was read. Answers the servers'
     /// heartbeats.
     pub(super) fn wait(
@@ -157,6 +165,9 @@ impl Links {
         self.poller.wait(limit, &mut self.ready)?;
         for turn in 0..self.ready.len() {
             let Ready { key: place, readable, writable } = self.ready[turn];
+            if place == FOREIGN {
+                continue;
+            }
             if writable {
                 self.flush(place);
             }

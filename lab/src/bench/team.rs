@@ -42,6 +42,8 @@ pub(crate) const MEMBERS: usize = 50;
 const WRITERS: usize = 20;
 /// The most people: the load numbers each writer in each room with 16 bits.
 pub(crate) const PEOPLE_MAX: usize = super::SENDERS_MAX / (WRITERS * ROOMS_OF_PERSON) * MEMBERS;
+/// The most people in a crowd: their names have five digits.
+pub(crate) const CROWD_MAX: usize = 100_000;
 /// The goal for 99 % of the deliveries, in microseconds.
 const GOAL_US: f64 = 100_000.0;
 /// How many accounts an operator's connection creates at once.
@@ -71,6 +73,8 @@ pub(crate) struct Settings {
     pub(crate) lasts: Duration,
     /// The number of servers. Those beyond the third do not vote.
     pub(crate) servers: usize,
+    /// The least number of processes that hold the sockets of a crowd.
+    pub(crate) processes: usize,
     /// The program of Roundtable, if not the present one.
     pub(crate) program: Option<PathBuf>,
 }

@@ -9,10 +9,11 @@ use clap::{Args, Subcommand};
 
 use super::bench::Show;
 use crate::bench::watch::{Halt, Watch};
-use crate::bench::{peers, team};
+use crate::bench::{crowd, peers, team};
 use roundtable::cli::{Outcome, complain, interrupted};
 use roundtable::error::StartError;
 use roundtable::input::duration;
+use roundtable::network::tls::Trust;
 use roundtable::show;
 
 const PEERS_EXAMPLES: &str = "\
@@ -41,6 +42,9 @@ pub(super) enum Comparison {
     /// Measure the delay for people with accounts, WebSocket and TLS, and how many a cluster carries
     #[command(after_help = TEAM_EXAMPLES)]
     Team(TeamArgs),
+    /// Hold some sockets for `bench team`, which starts this
+    #[command(hide = true)]
+    Relay { trust: Trust },
 }
 
 /// The options of `roundtable-lab bench peers`.
@@ -67,10 +71,10 @@ pub(super) struct TeamArgs {
     #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
     people: Vec<usize>,
     /// Sizes of the crowds whose leader is killed. With any of --people, --crowd and --looking, the other parts are left out [default: 800,8000]
-    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = crowd_size)]
     crowd: Vec<usize>,
     /// Numbers of people of whom one in four is looking [default: 8000]
-    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = crowd_size)]
     looking: Vec<usize>,
     /// What happens to those, one row each
     #[arg(long, value_delimiter = ',', default_value = "idle,steady,killed,hangs,rolling")]
@@ -93,6 +97,9 @@ pub(super) struct TeamArgs {
     /// Number of servers
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=9))]
     nodes: u8,
+    /// Number of processes for the load of --crowd and --looking; more are started if the limit of open files requires it
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=16))]
+    processes: u8,
     /// Another build of roundtable to measure
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
@@ -104,11 +111,17 @@ fn some_time(text: &str) -> Result<Duration, String> {
 }
 
 fn people(text: &str) -> Result<usize, String> {
+    people_up_to(team::PEOPLE_MAX, text)
+}
+
+fn crowd_size(text: &str) -> Result<usize, String> {
+    people_up_to(team::CROWD_MAX, text)
+}
+
+fn people_up_to(most: usize, text: &str) -> Result<usize, String> {
     let count = text.parse().ok().filter(|count: &usize| count.is_multiple_of(team::MEMBERS));
-    let count = count.filter(|count| (1..=team::PEOPLE_MAX).contains(count));
-    count.ok_or_else(|| {
-        format!("expected a multiple of {}, up to {}", team::MEMBERS, team::PEOPLE_MAX)
-    })
+    let count = count.filter(|count| (1..=most).contains(count));
+    count.ok_or_else(|| format!("expected a multiple of {}, up to {most}", team::MEMBERS))
 }
 
 /// Measures and prints. Fails if a guarantee was violated, or if the user stopped it.
@@ -117,6 +130,10 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
     let mut shown = Show::new(std::io::stderr().is_terminal(), true);
     let tell = &mut |progress: &_| shown.tell(progress);
     let table = match command {
+        // The first process reports whatever ends a relay.
+        Comparison::Relay { trust } => {
+            return Ok(crowd::relay::run(trust).map_or(Outcome::Failed, |()| Outcome::Done));
+        }
         Comparison::Peers(PeersArgs { loads, pairs, lasts, program }) => {
             let settings = peers::Settings { only: loads, pairs: pairs.into(), lasts, program };
             peers::run(&settings, &mut Watch::new("peers", &stopping, tell))
@@ -132,6 +149,7 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
             every,
             lasts,
             nodes,
+            processes,
             program,
         }) => {
             let (people, crowds, looking) =
@@ -151,6 +169,7 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
                 has_old_page: old_page,
                 lasts,
                 servers: nodes.into(),
+                processes: processes.into(),
                 program,
             };
             team::run(&settings, &mut Watch::new("team", &stopping, tell))

@@ -314,3 +314,13 @@ fn those_who_look_and_those_who_do_not_get_every_message_once() {
         table.lines().skip(2).take(3).map(|it| it.split_whitespace().take(4).collect::<String>());
     assert!(rows.eq(["50,steady00", "50,rolling00", "50,hangs00"]), "{table}");
 }
+
+#[test]
+fn several_processes_carry_one_crowd_through_a_failover() {
+    let crowd = ["team", "--crowd", "50", "--crowd-every", "5s", "--for", "1s"];
+    let output = bench(&[&crowd[..], &["--processes", "3"]].concat());
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let row: Vec<_> = table.lines().nth(2).unwrap().split_whitespace().collect();
+    assert!(matches!(row[..4], ["50", moved, "0", "0"] if moved != "0"), "{table}");
+}

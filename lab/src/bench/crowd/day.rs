@@ -14,7 +14,7 @@ use super::page::{Page, STOPPING, Stage};
 use super::silence::Silence;
 use super::{Crowd, Habit, LOGINS_AT_ONCE, MS, SECOND, WAIT_MAX};
 use crate::bench::format::{aligned, bytes, duration, grouped};
-use crate::bench::gauge::{resident_kib, thread_cpu};
+use crate::bench::gauge::resident_kib;
 use crate::bench::team::Settings;
 use crate::bench::watch::{Halt, Watch};
 
@@ -34,12 +34,11 @@ pub(in crate::bench) fn run(
     people: usize,
     watch: &mut Watch,
 ) -> Result<String, Halt> {
-    let header =
-        "ONE IN FOUR LOOKS,LOST,TWICE,P50,P99,HIDDEN P99,MOVE P99,BYSTANDER,CPU,LOAD CPU,MEMORY";
+    let header = "ONE IN FOUR LOOKS,LOST,TWICE,P50,P99,MENTION P99,OTHER ROOM P99,HIDDEN P99,MOVE P99,BYSTANDER,CPU,LOAD CPU,MEMORY";
     let (mut rows, mut notes) = (vec![header.split(',').map(String::from).collect()], Vec::new());
     watch.about(&format!("{people} people, of whom one in four looks"));
     let mut crowd = Crowd::arrive(settings, people, watch)?;
-    let now = crowd.links.now();
+    let now = crowd.sockets.now();
     crowd.pages.iter_mut().for_each(|it| it.begin_work(now));
     crowd.only_lookers_act = true;
     for &event in &settings.events {
@@ -72,7 +71,8 @@ pub(in crate::bench) fn run(
             )));
         }
     }
-    let legend = "P50 and P99: until those who look get a message. MOVE: until they have written again. CPU is in cores.";
+    let legend = "P50 and P99: until a message is on a screen. MENTION: until a mentioned person gets it, visible or hidden.\n\
+        OTHER ROOM: until a visible page gets it in another room. MOVE: until those who look have written again. CPU is in cores.";
     Ok(format!("{}\n{legend}\n{}", aligned(&rows, 0), notes.concat()))
 }
 
@@ -101,7 +101,7 @@ impl Crowd {
         let is_failure = matches!(event, Event::Killed | Event::Hangs);
         let (people, lasts) = (self.pages.len() as u64, settings.lasts.as_nanos() as u64);
         let (now, every) =
-            (self.links.now(), if is_failure { settings.crowd_every } else { settings.every });
+            (self.sockets.now(), if is_failure { settings.crowd_every } else { settings.every });
         let mut habits: Vec<Habit> =
             vec![(now, every.as_nanos() as u64 / people, Page::write_to_some)];
         habits.retain(|_| event != Event::Idle);
@@ -114,15 +114,16 @@ impl Crowd {
         (it.delays, it.moves, it.longest_wait, it.frames, it.setbacks) = Default::default();
         let read = |it: &Self| {
             [
-                it.links.now() as f64 / 1e9,
+                it.sockets.now() as f64 / 1e9,
                 it.cpu(),
-                thread_cpu(),
+                it.sockets.cpu(),
                 it.ledger.count_written() as f64,
                 it.ledger.index as f64,
                 it.ledger.reads as f64,
             ]
         };
-        let (before, end, moving) = (read(self), self.links.now() + lasts, self.people_at(leader));
+        let (before, end, moving) =
+            (read(self), self.sockets.now() + lasts, self.people_at(leader));
         match event {
             Event::Idle | Event::Steady => {
                 self.work_until(&mut habits, watch, |_, now| now >= end)?;
@@ -174,10 +175,12 @@ impl Crowd {
     fn row_of_delays(&mut self, event: Event) -> Vec<String> {
         let mut row = vec![format!("{}, {event:?}", self.pages.len()).to_lowercase()];
         row.extend([self.missing(), self.ledger.twice].map(|count| grouped(count as f64)));
-        let [hidden, shown] = &mut self.ledger.delays;
+        let [shown, mentioned, elsewhere, hidden] = &mut self.ledger.delays;
         row.extend([
             percentile(shown, 50),
             percentile(shown, 99),
+            percentile(mentioned, 99),
+            percentile(elsewhere, 99),
             percentile(hidden, 99),
             percentile(&mut self.ledger.moves, 99),
         ]);
@@ -221,7 +224,7 @@ impl Crowd {
         watch: &mut Watch,
     ) -> Result<(), Halt> {
         watch.begin("the leader fails")?;
-        let now = self.links.now();
+        let now = self.sockets.now();
         if event == Event::Hangs {
             self.cluster.server(leader).put_to_sleep();
             self.hanging = Some(leader);

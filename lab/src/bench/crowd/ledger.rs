@@ -19,6 +19,15 @@ impl View {
     }
 }
 
+/// What a message is to its receiver.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Interest {
+    OnScreen,
+    Mention,
+    OtherRoom,
+    Hidden,
+}
+
 /// The record of a run.
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
@@ -38,8 +47,8 @@ pub(super) struct Ledger {
     pub(super) bytes: usize,
     /// When each message was written.
     written_at: Vec<u64>,
-    /// The times from there to each delivery: for hidden pages, and for those who look.
-    pub(super) delays: [Vec<u64>; 2],
+    /// The times from there to each delivery: for each [`Interest`].
+    pub(super) delays: [Vec<u64>; 4],
     /// The frames that the pages have received, by type.
     pub(super) frames: BTreeMap<String, usize>,
     /// How often a page's socket had something to read. The servers have written at least so often.
@@ -90,8 +99,8 @@ impl Ledger {
         self.written.len()
     }
 
-    pub(super) fn note_delay(&mut self, number: usize, looks: bool, now: u64) {
-        self.delays[usize::from(looks)].push(now.saturating_sub(self.written_at[number]));
+    pub(super) fn note_delay(&mut self, number: usize, interest: Interest, now: u64) {
+        self.delays[interest as usize].push(now.saturating_sub(self.written_at[number]));
     }
 
     pub(super) fn note_frame(&mut self, kind: &str) {

@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use memchr::memmem;
 use serde_json::{Value, json};
 
-use super::ledger::{Ledger, View};
+use super::ledger::{Interest, Ledger, View};
 use super::scan::{number, position, text};
 use super::silence::{Silence, Verdict};
 use super::{MS, SECOND};
@@ -25,6 +25,8 @@ mod questions;
 const EVERYBODY: usize = ROOMS_OF_PERSON;
 /// One of this many people looks at the page, which then marks the open room as read.
 const LOOKS: usize = 4;
+/// One of this many messages mentions a member of its room.
+const MENTIONS: usize = 50;
 /// A page leaves a server that sends nothing for this time after CLIENT_JOIN.
 const SILENCE_MAX: u64 = 1500 * MS;
 pub(super) const STOPPING: &str = "SERVER_STOPPING";
@@ -127,7 +129,7 @@ impl Page {
     pub(super) fn new(number: usize, servers: usize, is_old: bool) -> Self {
         let rooms = (0..ROOMS_OF_PERSON).map(|it| format!("r{}-{it}", number / MEMBERS));
         Self {
-            user: format!("p{number:05}"),
+            user: user_of(number),
             stage: Stage::Out,
             server: number % servers,
             place: None,
@@ -202,8 +204,14 @@ impl Page {
 
     fn write(&mut self, room: usize, written: u64, wait: Wait, ledger: &mut Ledger) {
         let (room, number) = (&self.rooms[room], ledger.write(written));
+        let text = if number % MENTIONS == MENTIONS - 1 {
+            let member = self.number / MEMBERS * MEMBERS + self.rng.usize(..MEMBERS);
+            format!("@{} {number}", user_of(member))
+        } else {
+            number.to_string()
+        };
         let frame = format!(
-            r#"{{"message_id":"c{number}","type":"CHAT","room_id":"{room}","content":"{number:x<100}"}}"#
+            r#"{{"message_id":"c{number}","type":"CHAT","room_id":"{room}","content":"{text:x<100}"}}"#
         );
         if self.stage == Stage::In {
             put(&format!(r#"{{"type":"TYPING","room_id":"{room}"}}"#), &mut self.out);
@@ -429,7 +437,7 @@ impl Page {
         (self.stage, self.session.tries) = (Stage::In, 0);
         self.unacked.iter().for_each(|it| put(&it.frame, &mut self.out));
         if !self.is_old {
-            let content = json!({"shows": self.rooms[self.open_room()], "hidden": !self.looks()});
+            let content = json!({"shows": self.rooms[self.open_room()], "hidden": !self.looks(), "awaits": []});
             self.ask('x', "HEARTBEAT", None, &content.to_string());
         }
     }
@@ -442,7 +450,15 @@ impl Page {
             return;
         };
         ledger.deliver(view, message, index);
-        ledger.note_delay(message, self.looks(), now);
+        let is_mention = message % MENTIONS == MENTIONS - 1
+            && text(body, br#""content":"@"#).starts_with(&self.user);
+        let interest = match (self.looks(), room == Some(self.open_room())) {
+            _ if is_mention => Interest::Mention,
+            (true, true) => Interest::OnScreen,
+            (true, false) => Interest::OtherRoom,
+            (false, _) => Interest::Hidden,
+        };
+        ledger.note_delay(message, interest, now);
         self.session.position = self.session.position.map(|it| it.max(index));
         if room == Some(self.open_room()) {
             self.session.unread = Some(number(body, br#""timestamp":"#));
@@ -479,6 +495,10 @@ impl Page {
         let room = text(body, br#""room_id":""#);
         self.rooms.iter().position(|it| it == room)
     }
+}
+
+fn user_of(number: usize) -> String {
+    format!("p{number:05}")
 }
 
 #[cfg(test)]
