@@ -76,6 +76,7 @@ impl<'a> ChatText<'a> {
     }
 
     /// The parts of `text`, the content of a CHAT.
+    #[inline]
     pub fn parse(text: &'a str) -> Self {
         let Some(special) = text.strip_prefix(SPECIAL) else {
             return Self::new(TextKind::Words, text);
@@ -106,7 +107,13 @@ impl<'a> ChatText<'a> {
 
     /// The rest of the first tag that begins with `prefix`.
     pub(crate) fn tag_after(&self, prefix: &str) -> Option<&'a str> {
-        self.tags.split(';').find_map(|tag| tag.strip_prefix(prefix))
+        self.if_tagged()?.tags.split(';').find_map(|tag| tag.strip_prefix(prefix))
+    }
+
+    /// `None` without tags, as for nearly all messages. Each one is asked for a dozen tags on its way.
+    #[inline]
+    pub(crate) fn if_tagged(&self) -> Option<&Self> {
+        (!self.tags.is_empty()).then_some(self)
     }
 
     /// The `content` of a CHAT whose only tag that begins with `prefix` has `value`, as JSON.
@@ -149,13 +156,14 @@ impl<'a> ChatText<'a> {
 
     /// The index of the message to which this text replies. Tags without a text, such as a reaction, are no reply.
     pub fn reply_to(&self) -> Option<u64> {
-        let mut tags = self.client_tags().filter(|_| !self.text.is_empty());
+        let mut tags = self.if_tagged()?.client_tags().filter(|_| !self.text.is_empty());
         tags.find(|(name, _)| matches!(*name, "+draft/reply" | "+reply"))?.1.parse().ok()
     }
 
     /// The numbers of the files that it shares.
     pub fn files(&self) -> Vec<u64> {
-        let tags = self.client_tags().filter(|(name, _)| *name == "+roundtable/files");
+        let Some(tagged) = self.if_tagged() else { return Vec::new() };
+        let tags = tagged.client_tags().filter(|(name, _)| *name == "+roundtable/files");
         tags.flat_map(|(_, list)| list.split(',')).filter_map(|it| it.parse().ok()).collect()
     }
 

@@ -13,8 +13,7 @@ impl Hash {
     }
 
     pub(crate) fn finalize(&self) -> [u8; 32] {
-        let hash = self.0.finalize();
-        std::array::from_fn(|at| hash.as_bytes()[at])
+        self.0.finalize().as_bytes().try_into().expect("the length is set above")
     }
 }
 

@@ -80,7 +80,7 @@ impl From<Reference> for String {
 impl Reference {
     /// The reference in the `content` of a CHAT, as its writer has sent it.
     pub(crate) fn sent_in(content: &str) -> Option<Result<Self, &'static str>> {
-        let mut tags = ChatText::parse(content).tags.split(';');
+        let mut tags = ChatText::parse(content).if_tagged()?.tags.split(';');
         tags.find_map(|tag| tag.strip_prefix(QUOTE_TAG)?.strip_prefix('=')).map(str::parse)
     }
 
