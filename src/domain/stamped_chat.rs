@@ -160,6 +160,27 @@ pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
     seen.end();
 }
 
+/// The ACK of `server_id` for `entry`. A [`Message`] would copy each name first.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn ack_of(
+    entry: &Message,
+    server_id: &str,
+    seq: Option<u64>,
+    position: Option<u64>,
+) -> Frame {
+    let mut json = Vec::with_capacity(super::message::ENVELOPE_BYTES);
+    let mut ack = JsonObject::new(&mut json);
+    let unless_empty = |text| Some(text).filter(|text: &&str| !text.is_empty());
+    ack.text("message_id", unless_empty(&entry.message_id));
+    ack.text("type", Some(Kind::Ack.as_str()));
+    ack.text("sender_id", Some(server_id));
+    ack.text("room_id", unless_empty(&entry.room_id));
+    ack.value("seq", seq);
+    ack.value("position", position);
+    ack.end();
+    json.into()
+}
+
 /// An entry as a page of history or a notice has it: like [`shown_entry`], without a position, since it does not change
 /// the client's.
 pub(crate) fn as_shown(entry: &Message) -> Message {
@@ -188,6 +209,20 @@ mod tests {
 
     use super::*;
     use crate::domain::Kind;
+
+    #[test]
+    #[cfg(feature = "replicated-log")]
+    fn an_ack_is_written_like_its_message() {
+        for (id, room_id, seq, position) in
+            [("a\"1", "lobby", Some(3), Some(4)), ("", "", None, None)]
+        {
+            let mut ack = Message::of(Kind::Ack, "n1").with_id(id).in_room(room_id);
+            (ack.seq, ack.position) =
+                (seq, position.map(crate::domain::content::Position::Sequence));
+            let entry = Message::of(Kind::Chat, "alice").with_id(id).in_room(room_id);
+            assert_eq!(ack_of(&entry, "n1", seq, position), ack.to_frame());
+        }
+    }
     use crate::domain::checked::NUMBER_MAX;
     use crate::domain::content::Position;
 

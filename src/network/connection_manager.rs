@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use indexmap::IndexMap;
 use parking_lot::Mutex;
 
 use super::admission::Door;
@@ -29,11 +30,13 @@ use super::frames::{Blocks, Frames};
 use super::framing::Framing;
 use super::host_names;
 use super::outgoing::Overflow;
+use super::pacer::{Pace, Pacer};
 use super::tcp_connection::{ConnectionSettings, Party, TCPConnection};
 use super::tls::PublicCertificate;
 use super::transport::{ConnId, Network, Transport};
 use crate::domain::content::Limit;
-use crate::domain::{Frame, Message, NodeId};
+use crate::domain::fast_map::FastHash;
+use crate::domain::{Frame, Kind, Message, NodeId};
 use crate::system::threads::Threads;
 
 /// How long dialling one address may take.
@@ -58,7 +61,7 @@ pub struct ConnectionManager {
     next_id: AtomicU64,
     /// Every connection until its reader has ended. Lock order: this one, then the flusher's list, then the queue of a
     /// connection. The locks below are leaves: nothing else is locked under them.
-    pub(super) connections: Mutex<BTreeMap<ConnId, Arc<TCPConnection>>>,
+    pub(super) connections: Mutex<IndexMap<ConnId, Arc<TCPConnection>, FastHash>>,
     pub(crate) active_connections_peer_to_peer: Mutex<BTreeMap<NodeId, Arc<TCPConnection>>>,
     pub(crate) active_connections_server_to_client: Mutex<BTreeMap<String, Arc<TCPConnection>>>,
     /// The name of each connection that is in one of the two maps above.
@@ -69,6 +72,7 @@ pub struct ConnectionManager {
     flusher: Arc<Flusher>,
     /// The connections that have deferred frames, for the next [`flush_news`](Self::flush_news).
     deferred: Deferred,
+    pacer: Pacer,
     dials: Mutex<Vec<String>>,
     datagrams: Mutex<Vec<Datagram>>,
 }
@@ -96,6 +100,7 @@ impl ConnectionManager {
             bindings: Mutex::default(),
             door: Door::default(),
             deferred: Deferred::default(),
+            pacer: Pacer::default(),
             dials: Mutex::default(),
             datagrams: Mutex::default(),
         }
@@ -181,7 +186,10 @@ impl ConnectionManager {
 
     /// Removes a connection from all maps. [`read_connection`](Self::read_connection) calls this at its end.
     pub fn forget(&self, conn: ConnId) {
-        self.connections.lock().remove(&conn);
+        let forgotten = self.connections.lock().swap_remove(&conn);
+        if let Some(paced) = forgotten.filter(|forgotten| forgotten.is_paced()) {
+            self.pacer.set(&paced, None);
+        }
         self.door.is_no_stranger(conn);
         self.unbind(conn);
     }
@@ -218,6 +226,8 @@ impl ConnectionManager {
         for conn in due.into_iter().filter_map(|conn| self.connection(conn)) {
             conn.flush();
         }
+        let pulse = Message::of(Kind::Ack, &*self.settings.sender_id).to_frame();
+        self.pacer.tick(&pulse).iter().for_each(|conn| conn.flush());
     }
 
     /// Takes the addresses (`host:port`) to dial.
@@ -350,21 +360,32 @@ impl Network for ConnectionManager {
 
     fn send_batched(&self, conns: &[ConnId], frames: Frames) {
         let mut blocks = Blocks::counted(frames, &self.settings.budget);
-        let connections = self.connections.lock();
-        let queued = conns
-            .iter()
-            .filter_map(|id| connections.get(id))
-            .inspect(|it| it.queue_blocks(&mut blocks));
-        self.flusher.mark_all(queued.filter(|it| it.waiting() >= BATCH_BYTES));
+        let (connections, mut unpaced) = (self.connections.lock(), Vec::new());
+        for conn in conns.iter().filter_map(|id| connections.get(id)) {
+            conn.queue_blocks(&mut blocks);
+            if conn.waiting() >= BATCH_BYTES {
+                self.flusher.mark(conn);
+            }
+            unpaced.extend((!conn.is_paced()).then(|| conn.id()));
+        }
         drop(connections);
-        self.deferred.add_to_batches(conns);
+        self.deferred.add_to_batches(&unpaced);
     }
 
     fn send_deferred(&self, conns: &[ConnId], frame: &Frame) {
+        let mut unpaced = Vec::new();
         for conn in conns.iter().filter_map(|conn| self.connection(*conn)) {
             conn.queue(frame);
+            unpaced.extend((!conn.is_paced() || conn.waiting() >= BATCH_BYTES).then(|| conn.id()));
         }
-        self.deferred.add(conns);
+        self.deferred.add(&unpaced);
+    }
+
+    fn set_pace(&self, conn: ConnId, pace: Option<Pace>) {
+        if let Some(conn) = self.connection(conn) {
+            self.pacer.set(&conn, pace);
+            self.flusher.mark(&conn);
+        }
     }
 
     fn spare_bytes(&self, conn: ConnId) -> usize {

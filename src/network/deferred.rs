@@ -4,6 +4,7 @@
 //! [`PARTS`] connections. Everybody who has moved then writes, and a write to each member for each of them would cost more than the logins.
 //!
 //! Promise: a frame leaves within [`PARTS`] ticks, and the batch of a hidden page within [`BATCH_TICKS`].
+//! A connection with a [pace](super::pacer) waits for its turn instead.
 //! An answer to a request leaves at once, and takes the earlier frames of its connection along.
 
 use std::collections::BTreeSet;

@@ -48,6 +48,13 @@ impl Frames {
         Self { prefixed: Block { bytes, ends: Vec::with_capacity(count), share: None } }
     }
 
+    /// A list with only `frame`.
+    pub(crate) fn of_one(frame: &[u8]) -> Self {
+        let mut frames = Self::with_capacity(1, frame.len());
+        frames.push(|out| out.extend_from_slice(frame));
+        frames
+    }
+
     /// Appends one frame: `write` appends its JSON object to the buffer.
     pub fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
         let Block { bytes, ends, .. } = &mut self.prefixed;
@@ -57,6 +64,13 @@ impl Frames {
         let length = Framing::prefix(bytes.len() - start - PREFIX_BYTES);
         bytes[start..start + PREFIX_BYTES].copy_from_slice(&length);
         ends.push(bytes.len());
+    }
+
+    /// A copy, for other receivers.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn copy(&self) -> Self {
+        let Block { bytes, ends, .. } = &self.prefixed;
+        Self { prefixed: Block { bytes: bytes.clone(), ends: ends.clone(), share: None } }
     }
 
     /// How many there are.

@@ -43,6 +43,8 @@ mod flusher;
 
 mod deferred;
 
+mod pacer;
+
 pub mod budget;
 
 pub(crate) mod backoff;
@@ -80,6 +82,7 @@ pub use batch::{Batch, Inbound};
 pub use connection_manager::ConnectionManager;
 pub use frames::Frames;
 pub use listener::{accept_loop, bind_listener, wake_listener};
+pub use pacer::Pace;
 pub use readers::Received;
 pub use tcp_connection::{ConnectionSettings, TCPConnection, TlsSettings};
 pub use transport::{ConnId, Network, Transport};

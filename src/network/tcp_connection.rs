@@ -106,6 +106,8 @@ pub struct TCPConnection {
     input: Share,
     /// Whether it is in the manager's list of connections to flush.
     dirty: AtomicBool,
+    /// Whether it has a [pace](super::Pace), and so is flushed without being put on a list.
+    is_paced: AtomicBool,
 }
 
 impl TCPConnection {
@@ -144,6 +146,7 @@ impl TCPConnection {
             turn: Turn::default(),
             input: Share::new(&settings.budget, 0),
             dirty: AtomicBool::new(false),
+            is_paced: AtomicBool::new(false),
         };
         if let Some(framing) = framing {
             connection.choose_framing(framing);
@@ -412,6 +415,14 @@ impl TCPConnection {
     /// Removes the mark. Call it before the flush, so that later frames mark the connection again.
     pub(super) fn unmark_dirty(&self) {
         self.dirty.swap(false, Ordering::AcqRel);
+    }
+
+    pub(super) fn is_paced(&self) -> bool {
+        self.is_paced.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_paced(&self, is_paced: bool) {
+        self.is_paced.store(is_paced, Ordering::Relaxed);
     }
 
     fn framing(&self) -> Framing {

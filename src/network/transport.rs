@@ -15,6 +15,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::frames::Frames;
+use super::pacer::Pace;
 use crate::domain::content::Limit;
 use crate::domain::{Frame, Message, NodeId};
 
@@ -73,6 +74,9 @@ pub trait Network: Transport {
     fn send_batched(&self, conns: &[ConnId], frames: Frames) {
         self.send_to_conns(conns, frames);
     }
+
+    /// From now on the deferred and batched frames of `conn` wait for the next turn of `pace`. Those that are queued leave at once.
+    fn set_pace(&self, _conn: ConnId, _pace: Option<Pace>) {}
 
     /// The number of bytes that can be queued on a connection so that it stays well below its limit. 0 when enough is
     /// queued already; also when it is gone.

@@ -15,7 +15,7 @@ use std::fmt::Debug;
 use std::time::Instant;
 
 use crate::domain::content::settings::Report;
-use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome, Wishes};
+use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
 use crate::network::ConnId;
@@ -107,13 +107,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Connects the session to this server, if its client may join. Returns true if it has logged in, and false
     /// if it is a guest.
-    fn admit(
-        &mut self,
-        core: &mut Core,
-        request: Request,
-        join: &ClientJoin,
-        _: &Wishes,
-    ) -> Handled<bool> {
+    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
         let Request { msg, .. } = request;
         let has_password = core.check_shared_password(msg, join)?;
         core.admit_session(request, join).map(|()| has_password)

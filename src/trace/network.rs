@@ -82,6 +82,10 @@ impl Network for Traced<'_> {
         self.cm.send_deferred(conns, frame);
     }
 
+    fn set_pace(&self, conn: ConnId, pace: Option<crate::network::Pace>) {
+        self.cm.set_pace(conn, pace);
+    }
+
     fn spare_bytes(&self, conn: ConnId) -> usize {
         self.cm.spare_bytes(conn)
     }

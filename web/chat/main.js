@@ -442,7 +442,9 @@ document.onvisibilitychange = () => {
 };
 setInterval(poll, UPKEEP_MS);
 onChange(() => {
-  chat.connection?.show(chat.present?.id);
+  // A server delays no conversation anyway.
+  const awaited = [...chat.rooms.values()].filter((room) => room.notify === "all" && !room.isConversation);
+  chat.connection?.show(chat.present?.id, awaited.map((room) => room.id));
   followUnsent();
   keepCopy();
   if (chat.present && !$("chat").hidden) refresh(inbox.badge);

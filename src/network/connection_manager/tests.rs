@@ -347,6 +347,59 @@ fn during_a_crowd_a_room_waits_for_a_tick_and_an_answer_does_not() {
 }
 
 #[test]
+fn a_paced_connection_gets_one_write_in_each_period_and_an_answer_at_once() {
+    for pace in [Pace::Visible, Pace::Hidden] {
+        let server = server();
+        let ((conn, far), manager) = (server.accept(), &server.manager);
+        let batch = |id| {
+            let mut frames = Frames::default();
+            frames.push(|out| out.extend_from_slice(&status(id).to_frame()));
+            manager.send_batched(&[conn.id()], frames);
+            manager.flush();
+        };
+        let ticks_until_written = || {
+            let waits = |_: &u64| {
+                let is_queued = conn.waiting() > 0;
+                is_queued.then(|| manager.flush_news());
+                is_queued
+            };
+            (0..1000).take_while(waits).count() as u64
+        };
+        manager.set_pace(conn.id(), Some(pace));
+        manager.flush();
+        batch("1");
+        assert!((1..=pace.ticks()).contains(&ticks_until_written()));
+        batch("2");
+        manager.send_deferred(&[conn.id()], &status("3").to_frame());
+        assert_eq!(ticks_until_written(), pace.ticks());
+        batch("4");
+        manager.send_to_conn(conn.id(), &status("5").to_frame());
+        manager.flush();
+        assert_eq!(conn.waiting(), 0);
+        batch("6");
+        manager.set_pace(conn.id(), None);
+        manager.flush();
+        assert_eq!(conn.waiting(), 0);
+        manager.close_all();
+        assert_eq!(ids_until_the_end(&far), ["1", "2", "3", "4", "5", "6"]);
+        server.stop();
+    }
+}
+
+#[test]
+fn an_idle_paced_connection_gets_pulses() {
+    for (pace, pulses) in [(Some(Pace::Visible), 2), (Some(Pace::Hidden), 4), (None, 0)] {
+        let server = server();
+        let (conn, far) = server.accept();
+        server.manager.set_pace(conn.id(), pace);
+        (0..4 * pace.unwrap_or(Pace::Hidden).ticks()).for_each(|_| server.manager.flush_news());
+        server.manager.close_all();
+        assert_eq!(ids_until_the_end(&far), vec![""; pulses]);
+        server.stop();
+    }
+}
+
+#[test]
 fn addresses_are_split_at_the_last_colon() {
     assert_eq!(split_address("h:1").unwrap(), ("h", 1));
     assert_eq!(split_address("[::1]:7001").unwrap(), ("::1", 7001));

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use crate::domain::content::Wishes;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
-use crate::server::core::connections::{LocalClient, Role};
+use crate::server::core::connections::{Conn, LocalClient, Role};
+use crate::server::core::receiver::Receiver;
 use crate::server::core::{Blocked, Core, Request, not_ready};
 use crate::server::step::Step;
 
@@ -55,9 +56,32 @@ impl Core {
         }
         if let Some(conn) = self.conns.get_mut(&conn) {
             conn.role = Role::Client(session.into());
+            conn.receiver = Receiver::new(wishes, logged_in && self.presence.entries.is_some());
             conn.login = logged_in.then(|| user.into());
             conn.work = self.quotas.work.of_newcomer(conn.addr.ip());
         }
+    }
+
+    /// Notes what the HEARTBEAT `request` reports about the client's screen, if anything.
+    pub(crate) fn note_screen(&mut self, request: Request) {
+        if let Some(Conn { receiver, .. }) = self.conns.get_mut(&request.conn)
+            && receiver.hear(request.msg)
+        {
+            request.step.cm.set_pace(request.conn, receiver.pace());
+        }
+    }
+
+    /// Whether `conn` is open, and `holds` for its receiver.
+    pub(crate) fn is_receiver(&self, conn: ConnId, holds: impl FnOnce(&Receiver) -> bool) -> bool {
+        self.conns.get(&conn).is_some_and(|conn| holds(&conn.receiver))
+    }
+
+    /// All connections for whose receivers the condition `holds`, the oldest first.
+    pub(crate) fn conns_where(&self, holds: impl Fn(&Receiver) -> bool) -> Vec<ConnId> {
+        let found = self.conns.iter().filter(|(_, conn)| holds(&conn.receiver));
+        let mut conns: Vec<ConnId> = found.map(|(id, _)| *id).collect();
+        conns.sort_unstable();
+        conns
     }
 
     /// Whether `session` is connected here by `conn`. No other connection may act for it.

@@ -17,6 +17,7 @@ use crate::network::ConnId;
 use crate::network::fairness::Bucket;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::receiver::Receiver;
 use crate::server::core::sessions::NAME_WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled};
 use crate::server::step::{Flow, Step};
@@ -57,6 +58,8 @@ pub(crate) enum Role {
 pub(crate) struct Conn {
     /// What is at the other end.
     pub(crate) role: Role,
+    /// What its client wants to be sent, and when.
+    pub(crate) receiver: Receiver,
     /// The remote address, for the log.
     pub(crate) addr: SocketAddr,
     /// The address that this server dialled, if it opened the connection.
@@ -140,6 +143,7 @@ impl Core {
     ) {
         let conn = Conn {
             role: Role::New,
+            receiver: Receiver::default(),
             addr,
             dialled,
             is_operator: false,

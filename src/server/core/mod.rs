@@ -36,7 +36,6 @@ use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
 mod agenda;
-pub(crate) mod attention;
 pub(crate) mod clients;
 pub(crate) mod connections;
 pub mod dials;
@@ -56,6 +55,7 @@ mod other_sites;
 pub mod peers;
 pub(crate) mod planning;
 pub mod presence;
+pub(crate) mod receiver;
 pub(crate) mod replays;
 mod request;
 pub(crate) mod sessions;
@@ -97,8 +97,10 @@ pub struct Core {
     pub time_sync: TimeSync,
     /// The TCP health checks. `None` where they do not run.
     pub failover: Option<Failover>,
-    /// The open connections.
-    pub(crate) conns: BTreeMap<ConnId, Conn>,
+    /// The open connections. Their order has no meaning.
+    pub(crate) conns: IndexMap<ConnId, Conn, FastHash>,
+    /// For each room the connections of its `client_ids`, in their order: see [`members`].
+    receivers: IndexMap<String, Vec<ConnId>>,
     /// The clients that are connected here, by session.
     pub(crate) clients: IndexMap<String, LocalClient, FastHash>,
     /// The cluster that this server belongs to, and how it reaches the other servers.
@@ -139,7 +141,8 @@ impl Core {
             presence: Presence::default(),
             time_sync: TimeSync::default(),
             failover: None,
-            conns: BTreeMap::new(),
+            conns: IndexMap::default(),
+            receivers: IndexMap::new(),
             clients: IndexMap::default(),
             cluster: Cluster::new(&config, now),
             quotas: Quotas::default(),
@@ -169,9 +172,8 @@ impl Core {
         if let Some(trace) = step.trace {
             trace.closed(conn);
         }
-        let Some(ended) = self.conns.remove(&conn) else { return };
+        let Some(ended) = self.conns.swap_remove(&conn) else { return };
         log::debug!("connection {conn} from {} ended: {reason}", ended.addr);
-        self.presence.attention.forget(conn);
         let drain = self.drain(step);
         self.quotas.work.leave(&ended, drain);
         if let Some(address) = ended.dialled {
@@ -191,7 +193,8 @@ impl Core {
     /// Notifies all clients and servers, then closes their connections. The other servers close the ring at once.
     pub fn stop(&mut self, step: &Step) {
         let frame = RequestError::ServerStopping.to_message(self.server_id.as_str()).to_frame();
-        for (id, conn) in std::mem::take(&mut self.conns) {
+        for (id, conn) in std::mem::take(&mut self.conns).sorted_unstable_by(|a, _, b, _| a.cmp(b))
+        {
             if conn.role != Role::New {
                 step.cm.send_to_conn(id, &frame);
             }
@@ -199,6 +202,7 @@ impl Core {
             step.cm.resume(id);
         }
         self.clients.clear();
+        self.receivers.clear();
         self.presence.watchers.of_everybody.clear();
     }
 

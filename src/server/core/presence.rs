@@ -39,8 +39,6 @@ const CONNECTION_MAX: u64 = NUMBER_MAX / 2;
 /// The sessions of all servers, by session, name and room.
 #[derive(Debug, Default)]
 pub struct Presence {
-    /// What the clients here show.
-    pub(crate) attention: super::attention::Attention,
     /// How long the sessions of a lost server may take to reconnect, if that is longer than [`GRACE`].
     pub(crate) server_grace: Option<Duration>,
     /// Changes that the log of the design still has to get. `None` if servers announce them to each other instead.

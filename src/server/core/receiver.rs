@@ -1,54 +1,161 @@
-//! What each connection says that it shows. Most writes to sockets would go to people who are not looking.
-
-use std::collections::BTreeMap;
+//! All that delivery must know about a client's connection: which notices it wants, and which frames it is waiting for.
+//!
+//! Most receivers of a message do not have its room on the screen. One write for each of them would cost more than all other work.
+#![cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 
 use serde::Deserialize;
 
-use crate::domain::Message;
-use crate::network::ConnId;
-
-/// HEARTBEAT from a client, beside [`ClientHeartbeat`](crate::domain::content::ClientHeartbeat). Earlier servers ignore it.
-#[derive(Deserialize)]
-struct Showing {
-    shows: String,
-    #[serde(default)]
-    hidden: bool,
-}
+use crate::domain::content::Wishes;
+use crate::domain::{Kind, Message};
+use crate::network::Pace;
 
 /// The longest id of a conversation.
 const ROOM_BYTES_MAX: usize = 65;
+/// A client that awaits more rooms gets no [`Pace`], because each message is compared with each of them.
+const AWAITED_MAX: usize = 100;
 
-#[derive(Debug, Default)]
-pub(crate) struct Attention {
-    /// The room of each connection that has said so; `None` if it is hidden.
-    shown: BTreeMap<ConnId, Option<String>>,
+const _: () = assert!(Kind::ALL.len() <= u128::BITS as usize);
+
+/// HEARTBEAT from a client, beside [`ClientHeartbeat`](crate::domain::content::ClientHeartbeat). Earlier servers ignore it.
+#[derive(Clone, Debug, Deserialize)]
+struct Screen {
+    shows: Box<str>,
+    #[serde(default)]
+    hidden: bool,
+    /// The other rooms whose messages the client wants at once. With this list it asks for a [`Pace`].
+    awaits: Option<Box<[Box<str>]>>,
 }
 
-impl Attention {
-    /// Notes what the HEARTBEAT `msg` says, if anything.
-    pub(crate) fn hear(&mut self, conn: ConnId, msg: &Message) {
-        if let Ok(Showing { shows, hidden }) = msg.content.parse()
-            && shows.len() <= ROOM_BYTES_MAX
-        {
-            self.shown.insert(conn, (!hidden).then_some(shows));
+/// A part of each connection's record.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each may hold with each other one")]
+pub(crate) struct Receiver {
+    /// One bit for each [`Kind`] of notice that the client has asked for.
+    accepted: u128,
+    /// Whether the client uses rooms without joining them, and so gets none of their frames.
+    pub(crate) is_visitor: bool,
+    /// See [`Wishes::all_changes`].
+    pub(crate) wants_all_changes: bool,
+    /// See [`Wishes::context`].
+    pub(crate) wants_context: bool,
+    /// Whether a mention causes the notice ROOMS, which takes the queued frames along. Only then may frames wait.
+    is_alerted: bool,
+    /// `None` until the client has reported what it shows.
+    screen: Option<Screen>,
+}
+
+impl Receiver {
+    /// A client with the `wishes` of its CLIENT_JOIN, which `has_account` or not.
+    pub(crate) fn new(wishes: &Wishes, has_account: bool) -> Self {
+        let accepted = Kind::ALL.iter().filter(|kind| wishes.accepts(**kind));
+        Self {
+            accepted: accepted.map(|kind| bit_of(*kind)).sum(),
+            is_visitor: wishes.visits,
+            wants_all_changes: wishes.all_changes,
+            wants_context: wishes.context,
+            is_alerted: has_account && wishes.accepts(Kind::Rooms),
+            screen: None,
         }
     }
 
-    pub(crate) fn forget(&mut self, conn: ConnId) {
-        self.shown.remove(&conn);
+    /// Notes what the HEARTBEAT `msg` reports about the screen. Returns whether it reports anything.
+    pub(crate) fn hear(&mut self, msg: &Message) -> bool {
+        let fits = |room_id: &str| room_id.len() <= ROOM_BYTES_MAX;
+        let screen = msg.content.parse::<Screen>().ok().filter(|screen| fits(&screen.shows));
+        let Some(mut screen) = screen else { return false };
+        screen.awaits.take_if(|rooms| {
+            !self.is_alerted || rooms.len() > AWAITED_MAX || !rooms.iter().all(|room| fits(room))
+        });
+        self.screen = Some(screen);
+        true
     }
 
-    pub(crate) fn is_hidden(&self, conn: ConnId) -> bool {
-        self.shown.get(&conn) == Some(&None)
+    pub(crate) fn accepts(&self, kind: Kind) -> bool {
+        self.accepted & bit_of(kind) != 0
     }
 
-    /// True also for a connection that has said nothing.
-    pub(crate) fn may_show(&self, conn: ConnId, room_id: &str) -> bool {
-        self.shown.get(&conn).is_none_or(|it| it.as_deref() == Some(room_id))
+    /// Whether the client has reported what it shows, as the chat page does.
+    pub(crate) fn is_page(&self) -> bool {
+        self.screen.is_some()
     }
 
-    /// The connections that have said what they show.
-    pub(crate) fn conns(&self) -> impl ExactSizeIterator<Item = ConnId> {
-        self.shown.keys().copied()
+    pub(crate) fn is_hidden(&self) -> bool {
+        self.screen.as_ref().is_some_and(|screen| screen.hidden)
+    }
+
+    /// True also for a client that has reported nothing.
+    pub(crate) fn may_show(&self, room_id: &str) -> bool {
+        self.screen.as_ref().is_none_or(|screen| !screen.hidden && *screen.shows == *room_id)
+    }
+
+    /// How often the client gets the frames that it does not await, if it has asked for that.
+    pub(crate) fn pace(&self) -> Option<Pace> {
+        let screen = self.screen.as_ref().filter(|screen| screen.awaits.is_some())?;
+        Some(if screen.hidden { Pace::Hidden } else { Pace::Visible })
+    }
+
+    /// Whether an UPDATE in `room_id`, which is no conversation, may wait for the next batch.
+    pub(crate) fn batches_updates(&self, room_id: &str) -> bool {
+        let awaited = self.screen.as_ref().and_then(|screen| screen.awaits.as_deref());
+        awaited.is_some_and(|rooms| {
+            !self.may_show(room_id) && rooms.iter().all(|room| **room != *room_id)
+        })
+    }
+
+    /// The same for a message. Without a pace, a hidden page gets batches of messages, too.
+    pub(crate) fn batches_messages(&self, room_id: &str) -> bool {
+        match self.pace() {
+            Some(_) => self.batches_updates(room_id),
+            None => self.is_alerted && self.is_hidden(),
+        }
+    }
+}
+
+const fn bit_of(kind: Kind) -> u128 {
+    1 << kind as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn page(has_account: bool, screen: &Value) -> Receiver {
+        let wishes = Wishes { accepts: vec!["ROOMS".into()], ..Wishes::default() };
+        let mut receiver = Receiver::new(&wishes, has_account);
+        assert!(receiver.hear(&Message::of(Kind::Heartbeat, "").with_content(screen)));
+        receiver
+    }
+
+    #[test]
+    fn only_the_rooms_that_nobody_awaits_are_batched() {
+        let many: Vec<String> = (0..=AWAITED_MAX).map(|number| format!("r{number}")).collect();
+        let table = [
+            (true, json!({"shows": "open"}), None, ""),
+            (true, json!({"shows": "open", "hidden": true}), None, "open loud other"),
+            (true, json!({"shows": "open", "awaits": ["loud"]}), Some(Pace::Visible), "other"),
+            (
+                true,
+                json!({"shows": "open", "hidden": true, "awaits": ["loud"]}),
+                Some(Pace::Hidden),
+                "open other",
+            ),
+            (true, json!({"shows": "open", "awaits": many}), None, ""),
+            (false, json!({"shows": "open", "hidden": true, "awaits": []}), None, ""),
+        ];
+        for (has_account, screen, pace, batched) in table {
+            let receiver = page(has_account, &screen);
+            let rooms = ["open", "loud", "other"].into_iter();
+            let rooms: Vec<_> = rooms.filter(|room| receiver.batches_messages(room)).collect();
+            assert_eq!((receiver.pace(), rooms.join(" ").as_str()), (pace, batched), "{screen}");
+            assert_eq!(receiver.batches_updates("other"), pace.is_some(), "{screen}");
+        }
+    }
+
+    #[test]
+    fn a_client_accepts_only_the_notices_that_it_names() {
+        let receiver = page(true, &json!({"shows": ""}));
+        assert!(Kind::ALL.iter().filter(|kind| receiver.accepts(**kind)).eq([&Kind::Rooms]));
     }
 }

@@ -276,20 +276,17 @@ impl Core {
     pub(crate) fn end_memberships(&mut self, session: &str) {
         self.agenda.push(CoreEvent::Left { session: session.into(), room_id: None });
         if let Some(info) = self.presence.get(session) {
-            for room_id in &info.rooms {
-                if let Some(room) = self.managed_rooms.get_mut(room_id) {
-                    room.remove_client(session);
-                }
+            for room_id in &info.rooms.clone() {
+                self.unsubscribe(session, room_id);
             }
             return;
         }
         // A client that could only read: no entry will remove its session, and others did not know in which rooms it was.
         self.presence.watchers.watch(session, BTreeSet::new());
-        for (room_id, room) in &mut self.managed_rooms {
-            if room.has_client(session) {
-                room.remove_client(session);
-                self.agenda.push(CoreEvent::RoomChanged(room_id.clone()));
-            }
+        let rooms = self.managed_rooms.iter().filter(|(_, room)| room.has_client(session));
+        for room_id in rooms.map(|(room_id, _)| room_id.clone()).collect::<Vec<_>>() {
+            self.unsubscribe(session, &room_id);
+            self.agenda.push(CoreEvent::RoomChanged(room_id));
         }
     }
 
@@ -355,16 +352,14 @@ impl Core {
         self.takes_guests() && info.away_since.is_none() && !conn.is_some_and(is_silent)
     }
 
-    /// Asks a silent client for a sign of life. Unless that `is_urgent`, a hidden page gets the question with its next batch.
+    /// Asks a silent client for a sign of life. Unless that `is_urgent`, a page that gets batches gets the question with its next batch.
     pub(crate) fn probe_client(&self, session: &str, is_urgent: bool, step: &Step) {
         let Some(conn) = self.conn_of(session) else { return };
         let beat = Message::of(Kind::Heartbeat, self.server_id.as_str()).to_frame();
-        if is_urgent || !self.presence.attention.is_hidden(conn) {
+        if is_urgent || !self.is_receiver(conn, |page| page.is_hidden() || page.pace().is_some()) {
             return step.cm.send_to_conn(conn, &beat);
         }
-        let mut frames = Frames::default();
-        frames.push(|out| out.extend_from_slice(&beat));
-        step.cm.send_batched(&[conn], frames);
+        step.cm.send_batched(&[conn], Frames::of_one(&beat));
     }
 
     /// Disconnects a client that did not answer.

@@ -16,7 +16,7 @@ use super::{LogEngine, is_used, keep_while_used, settings, sites};
 use crate::domain::content::settings::Report;
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Hello, JoinRoom, Limit, OrderStatus,
-    Position, Presence, Release, Rule, Welcome, Wishes,
+    Position, Presence, Release, Rule, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
@@ -29,6 +29,7 @@ use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
 use crate::server::core::{Blocked, ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
+use crate::server::replicated_log::notices;
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 use crate::trace::view::DesignView;
@@ -46,20 +47,13 @@ impl Engine for LogEngine {
         self.log.waits_for().or_else(|| self.blocks.waits_for_block())
     }
 
-    fn admit(
-        &mut self,
-        core: &mut Core,
-        request: Request,
-        join: &ClientJoin,
-        wishes: &Wishes,
-    ) -> Handled<bool> {
+    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
         let Request { session, msg, step, .. } = request;
         if has_outlived_token(&self.storage, session, step) {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
         sites::must_be_at_home(self, request)?;
         self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
-            .inspect(|_| self.listeners.add(request.conn, wishes))
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -269,6 +263,7 @@ impl Engine for LogEngine {
     }
 
     fn tick(&mut self, core: &mut Core, step: &Step) {
+        self.forwards.hurry();
         self.check_log(core, step);
         self.services.commands.expire(&core.server_id, step);
         core.note_history_memory(self.storage.memory_bytes());
@@ -317,7 +312,7 @@ impl Engine for LogEngine {
     }
 
     fn may_visit(&self, core: &Core, session: &str, room_id: &str) -> bool {
-        let client = core.clients.get(session).filter(|it| self.listeners.is_visitor(it.conn));
+        let client = core.clients.get(session).filter(|it| notices::is_visitor(core, it.conn));
         client.is_some_and(|client| self.storage.is_logged_in(session, &client.user))
             && Name::is_valid(room_id)
             && is_used(&self.storage, core, room_id)

@@ -48,6 +48,8 @@ pub struct ForwardQueue {
     target: Option<Target>,
     /// The number of the last message that was forwarded to the target.
     passed_on: u64,
+    /// The number of the last message that must not wait for others.
+    urgent: u64,
     /// How many were forwarded since the last restart.
     count: u64,
 }
@@ -55,6 +57,14 @@ pub struct ForwardQueue {
 impl ForwardQueue {
     /// Adds a message. If it is already in the queue, only updates its connection and returns false.
     pub fn push(&mut self, session: &str, outgoing: Outgoing) -> bool {
+        let is_new = self.push_unhurried(session, outgoing);
+        self.hurry();
+        is_new
+    }
+
+    /// The same for a message that nobody is waiting for. It is forwarded with the next other message, or after [`hurry`](Self::hurry), and
+    /// so needs no round of replication and no syncs of its own.
+    pub(super) fn push_unhurried(&mut self, session: &str, outgoing: Outgoing) -> bool {
         let (numbers, bytes) = entry_of(&mut self.sessions, session);
         let known = numbers.get(&outgoing.msg.message_id);
         if let Some(known) = known.and_then(|number| self.queue.get_mut(number)) {
@@ -66,6 +76,11 @@ impl ForwardQueue {
         *bytes += outgoing.msg.content.text_or_json().len();
         self.queue.insert(self.last_number, outgoing.into());
         true
+    }
+
+    /// Makes all queued messages due.
+    pub(super) fn hurry(&mut self) {
+        self.urgent = self.last_number;
     }
 
     /// Removes a message that was committed.
@@ -148,7 +163,7 @@ impl ForwardQueue {
 
     /// Returns the messages to forward now and their destination, numbered and with the leader's term.
     pub fn due(&mut self) -> Option<(NodeId, Vec<Message>)> {
-        let (leader, term) = self.target.clone()?;
+        let (leader, term) = self.target.as_ref().filter(|_| self.urgent > self.passed_on)?.clone();
         let fresh = self.queue.range(self.passed_on + 1..);
         let mut fresh: Vec<_> = fresh.collect();
         if planted::latest_forwarded_first() {
@@ -297,6 +312,20 @@ mod tests {
         forwards.push("s", outgoing("s", "c"));
         forwards.set_leader(Some(target(2)));
         assert_eq!(ids(forwards.due()), pairs(&[("b", 1), ("c", 2)]));
+    }
+
+    #[test]
+    fn an_unhurried_message_leaves_with_the_next_one_or_when_it_is_hurried() {
+        let mut forwards = ForwardQueue::default();
+        forwards.set_leader(Some(target(1)));
+        forwards.push_unhurried("s", outgoing("s", "a"));
+        assert_eq!(forwards.due(), None);
+        forwards.push("t", outgoing("t", "b"));
+        assert_eq!(ids(forwards.due()), pairs(&[("a", 1), ("b", 2)]));
+        forwards.push_unhurried("s", outgoing("s", "c"));
+        assert_eq!(forwards.due(), None);
+        forwards.hurry();
+        assert_eq!(ids(forwards.due()), pairs(&[("c", 3)]));
     }
 
     #[test]

@@ -148,7 +148,7 @@ fn keep_while_used(storage: &ReplicatedStorage, core: &mut Core, room_id: &str) 
     if is_used(storage, core, room_id) {
         core.create_room(room_id);
     } else {
-        core.managed_rooms.swap_remove(room_id);
+        core.remove_room(room_id);
     }
 }
 

@@ -17,13 +17,15 @@ use super::LogEngine;
 use super::appender::{Appender, AppenderNotes};
 use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing};
+use super::notices::{accepts, deliver};
 use crate::domain::ids::partners;
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
-use crate::domain::{Index, Message, NodeId, RequestError};
+use crate::domain::{Index, Kind, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::{Change, Decoded, Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
+use crate::server::core::receiver::Receiver;
 use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
 
@@ -99,15 +101,19 @@ impl Committed<'_> {
         core: &mut Core,
         updates: impl IntoIterator<Item = Message>,
     ) {
-        for update in updates.into_iter().filter(|_| !engine.listeners.is_empty()) {
+        for update in updates {
             let Some(earlier) = self.frames_for_room(engine, core).map(std::mem::take) else {
                 return;
             };
-            let receivers = self.unsent.receivers.as_deref().unwrap_or_default();
+            let (storage, room_id, step) = (&engine.storage, &*self.entry.room_id, self.step);
+            let mut receivers = self.unsent.receivers.clone().unwrap_or_default();
             if !earlier.is_empty() {
-                self.step.cm.send_to_conns(receivers, earlier);
+                let room = (room_id, receivers.clone());
+                deliver(storage, core, room, (earlier, Receiver::batches_updates), step);
             }
-            engine.listeners.send(receivers.iter().copied(), &update, self.step);
+            receivers.retain(|conn| accepts(core, *conn, Kind::Update));
+            let frames = Frames::of_one(&update.to_frame());
+            deliver(storage, core, (room_id, receivers), (frames, Receiver::batches_updates), step);
         }
     }
 }
@@ -155,7 +161,14 @@ impl LogEngine {
         let Request { conn, session, step, .. } = request;
         core.may_write(session, &entry.message_id, step)?;
         self.may_forward(session, &entry.message_id)?;
-        self.forward(conn, session, entry, step);
+        let outgoing = self.outgoing(conn, session, entry, step);
+        // Nearly half of a team's entries are read markers.
+        if outgoing.msg.kind() == Kind::Read && core.is_receiver(conn, |page| page.pace().is_some())
+        {
+            self.forwards.push_unhurried(session, outgoing);
+        } else {
+            self.forwards.push(session, outgoing);
+        }
         core.note_written(session, 1, bytes, step);
         Ok(())
     }
@@ -179,10 +192,14 @@ impl LogEngine {
     }
 
     /// Queues `entry` of `session` for the leader. `conn` is answered when it is applied.
-    pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
+    pub(super) fn forward(&mut self, conn: ConnId, session: &str, entry: Message, step: &Step) {
+        self.forwards.push(session, self.outgoing(conn, session, entry, step));
+    }
+
+    fn outgoing(&self, conn: ConnId, session: &str, mut entry: Message, step: &Step) -> Outgoing {
         entry.session.get_or_insert_with(|| session.into());
         entry.arrival = arrival_of(&self.storage, &entry);
-        self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
+        Outgoing { conn, since: step.now, msg: entry }
     }
 
     /// Sends the queued entries to the leader, which may be this server.
@@ -338,13 +355,8 @@ impl LogEngine {
     fn send_applied(&mut self, core: &mut Core, unsent: &mut Unsent, step: &Step) {
         let Unsent { room_id, receivers, frames, answers } = std::mem::take(unsent);
         if !frames.is_empty() {
-            super::notices::deliver(
-                self,
-                core,
-                (&room_id, receivers.unwrap_or_default()),
-                frames,
-                step,
-            );
+            let room = (&*room_id, receivers.unwrap_or_default());
+            deliver(&self.storage, core, room, (frames, Receiver::batches_messages), step);
         }
         answers.into_iter().for_each(|answer| self.answer(core, answer, step));
     }

@@ -11,6 +11,7 @@ use crate::network::CLIENT_SETTINGS;
 use crate::server::ServerNode;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::receiver::Receiver;
 use crate::server::core::{Handled, Request, not_ready};
 use crate::server::engine::{CoreEvent, Reader};
 use crate::server::step::Step;
@@ -72,7 +73,7 @@ impl ServerNode {
             let error = RequestError::TooManyConnections { message_id, reason };
             return Err(error.advising(&CLIENT_SETTINGS).into());
         }
-        let logged_in = self.engine.admit(&mut self.core, request, &join, &wishes)?;
+        let logged_in = self.engine.admit(&mut self.core, request, &join)?;
         self.core.take_session(session, step);
         // Events about earlier connections of the session must not end what begins now.
         self.handle_events(step);
@@ -146,7 +147,7 @@ impl ServerNode {
                     self.engine.request(&mut self.core, request)?;
                 }
                 if msg.content != Content::Empty {
-                    self.core.presence.attention.hear(conn, msg);
+                    self.core.note_screen(request);
                 }
                 // A HEARTBEAT without an id is itself an answer.
                 if !msg.message_id.is_empty() {
@@ -168,13 +169,13 @@ impl ServerNode {
     /// Other clients leave at the stop.
     pub(crate) fn drain(&mut self, calls_left: usize, step: &Step) -> bool {
         let core = &mut self.core;
-        let pages = core.presence.attention.conns();
+        let pages = core.conns_where(Receiver::is_page);
         let count = pages.len().div_ceil(calls_left).max(DRAINED_LEAST);
         if pages.len() <= count || core.live_others().is_empty() {
             return false;
         }
         core.lifecycle.is_draining = true;
-        for conn in pages.take(count).collect::<Vec<_>>() {
+        for conn in pages.into_iter().take(count) {
             core.refuse(conn, &RequestError::ServerStopping, step);
         }
         true
@@ -192,8 +193,7 @@ impl ServerNode {
         if let Some(client) = self.core.clients.get_mut(session) {
             client.gaps.remove(&msg.room_id);
         }
-        let room = self.core.managed_rooms.get_mut(&msg.room_id);
-        if !room.is_some_and(|room| room.remove_client(session)) && !replayed {
+        if !self.core.unsubscribe(session, &msg.room_id) && !replayed {
             let (message_id, room_id) = (msg.message_id.clone(), msg.room_id.clone());
             return Err(RequestError::NotAMember { message_id, room_id }.into());
         }

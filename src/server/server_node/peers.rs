@@ -228,7 +228,9 @@ impl ServerNode {
         log::info!("{node_id} is dead: {why}");
         if let Some(conn) = info.conn.take() {
             // End its dial as well; otherwise this server would never dial that address again.
-            if let Some(address) = self.core.conns.remove(&conn).and_then(|ended| ended.dialled) {
+            if let Some(address) =
+                self.core.conns.swap_remove(&conn).and_then(|ended| ended.dialled)
+            {
                 self.core.cluster.dials.failed(&address, step.now);
             }
             step.cm.close(conn);

@@ -28,8 +28,9 @@ export class Connection {
   #openedAt = 0;
   #backoff = BACKOFF_MS_MIN;
   #isOver = false;
-  // The open room, and what this connection was told of that.
+  // The open room, the other rooms whose messages notify the user, and what this connection was told of both.
   #room;
+  #awaited;
   #told;
   // Whether the session has been online on this connection, and whether its next attempt waits for others.
   #wasOnline = false;
@@ -57,13 +58,14 @@ export class Connection {
   }
 
   // Tells the server what the page shows, so that it can leave out or delay the rest. The answer takes along what was delayed.
-  show(room = this.#room) {
+  show(room = this.#room, awaited = this.#awaited) {
     this.#room = room;
+    this.#awaited = awaited;
     if (this.#givesWay && !this.#canWait && !this.#isOver) {
       this.#cancelAttempt();
       this.#connect();
     }
-    const content = { shows: room, hidden: document.hidden };
+    const content = { shows: room, hidden: document.hidden, awaits: awaited };
     if (room === undefined || !this.session.isOnline || this.#told === JSON.stringify(content)) return;
     this.#told = JSON.stringify(content);
     this.do(this.session.put([{ type: "HEARTBEAT", content }, { kind: "probe", flushes: !document.hidden }]));

@@ -37,6 +37,7 @@ use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::login::proof::must_prove;
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::queries::names;
 use crate::server::replicated_log::upkeep::erasure::why_not_erase;
 use crate::server::step::Step;
@@ -158,7 +159,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
             engine.logins.note_expiry(token.lasts_ms.map(|ms| now_ms.saturating_add(ms)));
         } else {
             engine.end_invalid_sessions(core, done.step);
-            engine.listeners.ask_all_again(core, Kind::People, done.step);
+            notices::ask_all_again(core, Kind::People, done.step);
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::domain::content::controls::Control;
 use crate::domain::refusal_text::{RefusalText, text};
 use crate::domain::{Kind, Message, NodeId};
 use crate::network::ConnId;
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::sites;
 
 /// How long a person waits for the bot's first reply.
@@ -163,13 +164,13 @@ impl Relay<'_, '_> {
         if let Some(receiver) = self.far_receiver(&content) {
             return sites::send_click(self.engine, (self.bot, &receiver), content, self.step);
         }
-        let (core, listeners, step) = (&*self.core, &self.engine.listeners, self.step);
+        let (core, step) = (&*self.core, self.step);
         let conns_of = |user: &str| core.conns_of(core.presence.sessions_of(user));
         match content {
             CommandStep::Invoked { id, text, control, menus, mut servers } => {
                 let conns = conns_of(self.bot).into_iter();
                 if let Some(conn) =
-                    conns.filter(|conn| listeners.accepts(*conn, Kind::Command)).max()
+                    conns.filter(|conn| notices::accepts(core, *conn, Kind::Command)).max()
                 {
                     let notice = self.message(&CommandStep::Invoked {
                         id,
@@ -178,7 +179,7 @@ impl Relay<'_, '_> {
                         menus,
                         servers: None,
                     });
-                    listeners.send([conn], &notice, step);
+                    notices::send(core, [conn], &notice, step);
                 } else if let Some(next) = servers.as_mut().and_then(Vec::pop) {
                     step.cm.send_to_node(
                         &next,
@@ -196,7 +197,7 @@ impl Relay<'_, '_> {
             }
             CommandStep::Reply { ref id, ref text, replaces } => {
                 if let Some(used) = Invocation::parse(id).filter(|_| replaces || !text.is_empty()) {
-                    listeners.send(conns_of(used.user), &self.message(&content), step);
+                    notices::send(core, conns_of(used.user), &self.message(&content), step);
                 }
                 let waiting = &mut self.engine.services.commands.by_id;
                 if waiting.get(id).is_some_and(|waiter| waiter.bot == self.bot)

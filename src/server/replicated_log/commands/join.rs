@@ -82,7 +82,8 @@ impl LogEngine {
         let (past, looked_at) =
             replay.count(history, room_id).map_err(|_| self.blocks.wait(request))?;
         self.own_entries.remove(&(session.to_string(), room_id.clone()));
-        core.create_room(room_id).remove_client(session);
+        core.create_room(room_id);
+        core.unsubscribe(session, room_id);
         self.feeds.begin(session, room_id, replay);
         let joined = Joined {
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),

@@ -50,9 +50,7 @@ impl LogEngine {
     /// Ends the membership of `session` in `room_id`, without a notice.
     pub(crate) fn remove_from_room(&mut self, core: &mut Core, session: &str, room_id: &str) {
         self.end_replays(session, Some(room_id));
-        if let Some(room) = core.managed_rooms.get_mut(room_id) {
-            room.remove_client(session);
-        }
+        core.unsubscribe(session, room_id);
         core.presence.leave(session, room_id);
         core.agenda.push(CoreEvent::RoomChanged(room_id.into()));
     }

@@ -20,6 +20,7 @@ use crate::server::replicated_log::commands::must_all_run;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::login::{factor, move_code};
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::services::sign_on;
 use crate::server::step::Step;
 
@@ -155,7 +156,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Managed {
         engine.managed_at = engine.storage.applied();
         engine.end_invalid_sessions(core, done.step);
-        engine.listeners.ask_all_again(core, Kind::People, done.step);
+        notices::ask_all_again(core, Kind::People, done.step);
     } else if let Change::Login(LoginEntry::SignedOn(signed)) = done.entry.change() {
         let now_ms = engine.storage.log_time_ms();
         engine.logins.note_expiry(Some(now_ms.saturating_add(signed.identity.lasts_ms)));

@@ -25,6 +25,7 @@ use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::login::by_address::names_address;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::login::validity::token_time_ms;
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::services::files;
 
 const INVITATION_DAYS_MAX: u64 = 90;
@@ -142,7 +143,7 @@ pub(super) fn tidied(change: TeamChange, message_id: &str) -> Result<TeamChange,
     })
 }
 
-fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+fn tell(_: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if let Change::Team(change) = done.entry.change()
         && done.applied == Effect::Noted
         && (change.is_for_all()
@@ -153,7 +154,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
                     | TeamChange::Command { .. }
             ))
     {
-        engine.listeners.ask_all_again(core, Kind::Home, done.step);
+        notices::ask_all_again(core, Kind::Home, done.step);
     }
 }
 

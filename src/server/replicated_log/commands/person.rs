@@ -11,6 +11,7 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::visible::visible;
 use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::core::Request;
+use crate::server::replicated_log::notices;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
 
@@ -48,9 +49,9 @@ pub(super) fn one_line(
     Ok(line)
 }
 
-fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+fn tell(_: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Noted {
-        engine.listeners.ask_all_again(core, Kind::People, done.step);
+        notices::ask_all_again(core, Kind::People, done.step);
     }
 }
 

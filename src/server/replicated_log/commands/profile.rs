@@ -19,6 +19,7 @@ use crate::server::chat_state::people::cards::zone_named;
 use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::core::{Request, not_ready};
+use crate::server::replicated_log::notices;
 
 const DAY_MINUTES: u16 = 24 * 60;
 
@@ -106,9 +107,9 @@ fn tidy_section(msg: &Message, SectionChange { id, action }: &mut SectionChange)
 }
 
 /// Tells the devices of the sender to ask for HOME again.
-fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+fn tell(_: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Noted {
         let conns = core.conns_of(core.presence.sessions_of(&done.entry.sender_id));
-        engine.listeners.send(conns, &Message::of(Kind::Home, core.server_id.as_str()), done.step);
+        notices::send(core, conns, &Message::of(Kind::Home, core.server_id.as_str()), done.step);
     }
 }

@@ -80,7 +80,8 @@ pub(super) fn follow_converted_names(
     done: &mut Committed,
 ) {
     if done.applied == Effect::Renamed {
-        core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
+        let renamed = core.managed_rooms.keys().filter(|room_id| !Name::is_valid(room_id));
+        renamed.cloned().collect::<Vec<_>>().iter().for_each(|room_id| core.remove_room(room_id));
         create_rooms(&engine.storage, core);
     }
 }

@@ -6,6 +6,7 @@ use crate::domain::request_checks::parse;
 use crate::domain::{Kind, Message};
 use crate::server::core::Request;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
+use crate::server::replicated_log::notices;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 
@@ -25,10 +26,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 impl LogEngine {
     /// Sends `notice` to the other users here that are in its room, and may show it.
     pub(crate) fn show_typing(&self, core: &Core, notice: &Message, step: &Step) {
+        let mut others = self.conns_in(core, &notice.room_id);
+        others.retain(|conn| core.is_receiver(*conn, |page| page.may_show(&notice.room_id)));
+        if others.is_empty() {
+            return;
+        }
         let own = core.conns_of(core.presence.sessions_of(&notice.sender_id));
-        let others =
-            self.conns_in(core, &notice.room_id).into_iter().filter(|it| !own.contains(it));
-        let others = others.filter(|it| core.presence.attention.may_show(*it, &notice.room_id));
-        self.listeners.send(others, notice, step);
+        others.retain(|conn| !own.contains(conn));
+        notices::send(core, others, notice, step);
     }
 }

@@ -2,10 +2,11 @@
 
 use super::{LogEngine, handler_after};
 use crate::domain::Message;
-use crate::domain::content::Position;
+use crate::domain::stamped_chat::ack_of;
 use crate::network::ConnId;
 use crate::server::chat_state::{Decoded, Denial, Effect};
 use crate::server::core::Core;
+use crate::server::replicated_log::notices;
 use crate::server::step::Step;
 
 /// An entry that was applied, and the connection that waits for it.
@@ -61,15 +62,12 @@ impl LogEngine {
 
     /// Acknowledges a committed `entry`. Its sender has already received it, if it is a member.
     pub(crate) fn send_ack(&self, core: &Core, conn: ConnId, entry: &Message, step: &Step) {
-        let mut ack = core.ack(entry).in_room(&entry.room_id);
-        if entry.session.as_ref().is_some_and(|it| core.is_member_here(it, &entry.room_id)) {
-            ack.position = Some(Position::Sequence(self.storage.applied()));
-        }
-        if self.listeners.is_visitor(conn) {
-            // It was not sent its message, which has the index.
-            let earlier = self.storage.people.find_keyed(entry, 0).and_then(Result::ok);
-            ack.seq = earlier.or(entry.seq);
-        }
-        step.cm.send_to_conn(conn, &ack.to_frame());
+        let is_member = |session: &String| core.is_member_here(session, &entry.room_id);
+        let position =
+            entry.session.as_ref().is_some_and(is_member).then(|| self.storage.applied());
+        // A visitor was not sent its message, which has the index.
+        let index = || self.storage.people.find_keyed(entry, 0).and_then(Result::ok).or(entry.seq);
+        let seq = notices::is_visitor(core, conn).then(index).flatten();
+        step.cm.send_to_conn(conn, &ack_of(entry, core.server_id.as_str(), seq, position));
     }
 }

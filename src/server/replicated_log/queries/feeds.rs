@@ -15,7 +15,7 @@ use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::limits::{TELL_WORK, Told};
 use crate::server::core::replays::{ReplayKey, RoundRobin, StepBudget, count_of};
 use crate::server::replicated_log::forwarding::ForwardQueue;
-use crate::server::replicated_log::notices::Listeners;
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
@@ -79,13 +79,7 @@ impl Feeds {
     }
 
     /// Sends history to the sessions that wait for it, as much as their connections take and one step allows.
-    fn pump_replays(
-        &mut self,
-        storage: &ReplicatedStorage,
-        listeners: &Listeners,
-        core: &mut Core,
-        step: &Step,
-    ) {
+    fn pump_replays(&mut self, storage: &ReplicatedStorage, core: &mut Core, step: &Step) {
         let mut portion = StepBudget::of_a_step();
         for _ in 0..self.replays.len() {
             if portion.is_used() {
@@ -105,8 +99,8 @@ impl Feeds {
                 continue;
             }
             let rooms = rooms_to_replay(storage, &session, &room_id, replay.read);
-            let has_updates = listeners.accepts(conn, Kind::Update);
-            replay.has_all_changes = listeners.of_all_changes.contains(&conn);
+            let has_updates = notices::accepts(core, conn, Kind::Update);
+            replay.has_all_changes = core.is_receiver(conn, |receiver| receiver.wants_all_changes);
             let mut rest = Entries::new(storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
@@ -135,7 +129,7 @@ impl Feeds {
                 // Acknowledgements of the session's own messages may have waited for this.
                 step.cm.resume(conn);
                 if room_id != PRIVATE {
-                    core.create_room(&room_id).add_client(&session);
+                    core.subscribe(&session, &room_id);
                 }
                 self.ended.push((session, room_id));
             }
@@ -167,7 +161,7 @@ impl Feeds {
 impl LogEngine {
     /// Sends the next part of the histories, and the answers that need not wait any longer.
     pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
-        self.feeds.pump_replays(&self.storage, &self.listeners, core, step);
+        self.feeds.pump_replays(&self.storage, core, step);
         for key in mem::take(&mut self.feeds.ended) {
             for answer in self.feeds.answers.remove(&key).unwrap_or_default() {
                 self.answer(core, answer, step);
@@ -215,7 +209,7 @@ impl LogEngine {
             .clients
             .values()
             .map(|it| it.conn)
-            .filter(|it| self.listeners.accepts(*it, Kind::Presence));
+            .filter(|it| notices::accepts(core, *it, Kind::Presence));
         refuse_all(core, in_order.collect::<Vec<_>>(), "this server has skipped entries", step);
         // A running replay may be far behind `shown`.
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
@@ -224,10 +218,10 @@ impl LogEngine {
         };
         let behind = self.feeds.replays.iter().filter(loses).map(|((session, _), _)| session);
         refuse_all(core, core.conns_of(behind), DROPPED, step);
-        for (room_id, room) in &mut core.managed_rooms {
+        for room_id in &core.managed_rooms.keys().cloned().collect::<Vec<_>>() {
             if self.storage.messages.summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
                 let replay = OrderedReplay::new(shown, shown, self.storage.applied());
-                for session in mem::take(&mut room.client_ids) {
+                for session in core.unsubscribe_all(room_id) {
                     self.feeds.begin(&session, room_id, replay.clone());
                 }
             }
@@ -243,7 +237,7 @@ impl LogEngine {
         }
         self.feeds.ack_replaced(&self.storage, &mut self.forwards);
         for kind in [Kind::Rooms, Kind::People, Kind::Home] {
-            self.listeners.ask_all_again(core, kind, step);
+            notices::ask_all_again(core, kind, step);
         }
     }
 }

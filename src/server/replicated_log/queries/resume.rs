@@ -37,7 +37,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             continue;
         }
         if !stored.has_entry_after(after) {
-            core.create_room(room_id).add_client(session);
+            core.subscribe(session, room_id);
         } else if engine.feeds.count(session, None) < REPLAYS_MAX {
             engine.feeds.begin(session, room_id, OrderedReplay::new(after, after, applied));
         }

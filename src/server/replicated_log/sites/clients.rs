@@ -12,6 +12,7 @@ use crate::server::chat_state::sites::{Notice, Stamp};
 use crate::server::chat_state::{Decoded, Effect};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::{handler_after, handler_of};
+use crate::server::replicated_log::notices;
 use crate::server::replicated_log::pipeline::Committed;
 use crate::server::replicated_log::upkeep::is_due;
 use crate::server::replicated_log::{keep_while_used, refuse_all};
@@ -72,9 +73,9 @@ pub(super) fn tell_waiting(engine: &mut LogEngine, core: &mut Core, step: &Step)
             sites.directory().home(subject).is_some_and(|it| sites.unreachable().contains_key(it));
         let mut tell = |Answer { conn, entry, .. }: &Answer| {
             let patience_ms =
-                if engine.listeners.is_visitor(*conn) { PATIENCE_MS } else { MEMBER_PATIENCE_MS };
+                if notices::is_visitor(core, *conn) { PATIENCE_MS } else { MEMBER_PATIENCE_MS };
             let is_late = entry.timestamp < Some(step.wall_ms.saturating_sub(patience_ms));
-            if engine.listeners.accepts(*conn, Kind::Site) && (is_cut || is_late) {
+            if notices::accepts(core, *conn, Kind::Site) && (is_cut || is_late) {
                 let notice =
                     Message::of(Kind::Site, core.server_id.as_str()).with_id(&entry.message_id);
                 step.cm.send_to_conn(*conn, &notice.with_content(&waiting).to_frame());
@@ -132,7 +133,7 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
                 engine.end_invalid_sessions(core, step);
                 keep_while_used(&engine.storage, core, &room_id);
             }
-            Notice::AskAgain(kind) => engine.listeners.ask_all_again(core, kind, step),
+            Notice::AskAgain(kind) => notices::ask_all_again(core, kind, step),
         }
     }
 }

@@ -161,7 +161,7 @@ impl LogEngine {
                 self.listeners.watching.tell_changes(&self.storage, core, step);
                 let servers = core.server_statuses(step);
                 let oldest = ServerInfo::oldest_version(core.servers.values());
-                self.listeners.tell_changed_servers(&core.server_id, servers, oldest, step);
+                self.listeners.tell_changed_servers(core, servers, oldest, step);
             }
             self.keeper().outlive_broken_snapshots();
         }
