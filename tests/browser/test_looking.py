@@ -1,12 +1,15 @@
 """What a page gets while it is hidden or shows another room, and when it moves."""
 
 import json
+import time
 import unittest
 
 from tests.harness.browser import IS_FIREFOX, Case
 from tests.harness.servers import Client
 
 PASSWORD = "correct horse battery"
+# A hidden page gets one batch in this time.
+BATCH_SECONDS = 9.6
 WATCH = """
   [window.sent, window.got, window.notified] = [[], [], []];
   const [send, sockets] = [WebSocket.prototype.send, new WeakSet()];
@@ -58,6 +61,51 @@ class Looking(Case):
             self.write("news")
             self.page.until("it has arrived", lambda: self.page.js("return got.some((it) => it.content === 'news')"))
             self.assertEqual(self.page.js("return got.filter((it) => it.type === 'TYPING').length"), notices)
+
+    def has_got(self, text):
+        return self.page.js("return got.some((frame) => frame.content === arguments[0])", text)
+
+    def assert_notifies_without_waiting_for_batches(self, words):
+        """Each message follows the notification of the last one, so in batches five of them would take four periods."""
+        with Client(self.other, "bob", PASSWORD) as bob:
+            start = time.monotonic()
+            for text in (f"{words} {number}" for number in range(5)):
+                bob.say(text)
+                self.page.until("it has notified", lambda text=text: text in self.page.js("return notified"))
+            self.assertLess(time.monotonic() - start, 3.5 * BATCH_SECONDS)
+
+    def test_a_hidden_page_gets_at_once_whatever_notifies(self):
+        page = self.page
+        page.wait_until_installed()
+        page.js("document.querySelector('#notifications').click()")
+        self.show("lobby", is_hidden=True)
+        awaited = "return sent.findLast((frame) => frame.content?.shows).content.awaits"
+        self.assertEqual(page.js(awaited), [])
+        self.assert_notifies_without_waiting_for_batches("look, @ann")
+        with Client(self.other, "ann", PASSWORD) as ann:
+            ann.ask("FOLLOW", room_id="lobby", content={"notify": "all"})
+        page.until("it awaits the room", lambda: page.js(awaited) == ["lobby"])
+        self.assert_notifies_without_waiting_for_batches("news")
+
+    def test_a_removed_member_gets_the_earlier_messages_of_a_batch_and_no_later_ones(self):
+        with Client(self.other, "bob", PASSWORD) as bob:
+            bob.ask("CREATE", room_id="plans", content={"members": ["ann"]})
+            bob.ask("JOIN_ROOM", room_id="plans")
+            self.show("plans")
+            bob.say("welcome", "plans")
+            self.page.until("it is in the room", lambda: self.has_got("welcome"))
+            self.show("lobby", is_hidden=True)
+            bob.say("before", "plans")
+            bob.ask("INVITE", room_id="plans", content={"user": "ann", "remove": True})
+            bob.say("after", "plans")
+            bob.say("last")
+        self.show("lobby")
+        self.page.until("it has the last message", lambda: self.has_got("last"))
+        self.assertEqual([self.has_got("before"), self.has_got("after")], [True, False])
+
+    def test_an_idle_page_gets_pulses(self):
+        self.page.js("got.length = 0")
+        self.page.until("it has two", lambda: self.page.js("return got.filter((frame) => frame.type === 'ACK' && !frame.message_id).length") >= 2)
 
     def test_a_silent_hidden_client_is_asked_for_a_sign_of_life_before_it_is_dropped(self):
         with Client(self.other, "bob", PASSWORD, rooms=()) as bob:
