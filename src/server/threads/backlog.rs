@@ -2,7 +2,7 @@
 //!
 //! A step sends only a limited portion of the history (see `replay`), and after a start it applies only a portion of
 //! the log. This thread continues with further steps at once. Between two of them other threads can take the lock, and
-//! the bytes of the last one are written. Under load it also settles for `log-writer`.
+//! the bytes of the last one are written.
 
 use std::sync::Arc;
 

@@ -21,7 +21,7 @@ impl Shell {
                 LogEvent::Writable => log::info!("the log can be written again"),
                 _ => {}
             }
-            self.step_between_syncs(|node, step| {
+            self.step(|node, step| {
                 step.trace_log(&event);
                 node.on_log_event(event);
             });

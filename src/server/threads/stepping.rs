@@ -40,9 +40,6 @@ const DRAIN_INTERVAL: Duration = Duration::from_millis(25);
 /// and sent.
 const LEFT_MAX: usize = 128;
 
-/// With fewer unsynced bytes, about 30 messages, waking another thread costs more than it gains.
-const BUSY_LOG_BYTES: usize = 8 << 10;
-
 /// How long a reader handles frames in one step. The last request may exceed it, but each one takes a bounded amount of
 /// work.
 pub(super) const STEP_TIME: Duration = Duration::from_millis(1);
@@ -132,17 +129,6 @@ impl Shell {
     ) -> R {
         // With a trace, each step shows its own effects.
         self.step_and(|| self.trace.active().is_none() && self.combiner.leaves(messages), body)
-    }
-
-    /// Like [`step`](Self::step), for `log-writer`. If many records wait for the disk, `backlog` settles, so that the next sync runs
-    /// while the synced entries are applied.
-    pub(super) fn step_between_syncs(&self, body: impl FnOnce(&mut ServerNode, &Step)) {
-        let leaves = || {
-            let is_busy =
-                self.trace.active().is_none() && self.log.pending_bytes() >= BUSY_LOG_BYTES;
-            is_busy.then(|| self.backlog.0.try_send(())).is_some()
-        };
-        self.step_and(leaves, body);
     }
 
     /// Like [`step`](Self::step). If `leaves` returns true, under the lock, another thread settles.
