@@ -423,7 +423,11 @@ class RandomUser(Case):
             if seed % 2 != is_phone:
                 with self.subTest(seed=seed):
                     user = User(seed, page, tabs, self.bob, self.begin(page, tabs, seed), Judge(self.ann), self.site.url)
-                    self.assertEqual(user.run(), [], "after these steps:\n" + "\n".join(user.steps))
+                    try:
+                        self.assertEqual(user.run(), [])
+                    except AssertionError as error:
+                        error.add_note("after these steps:\n" + "\n".join(user.steps))
+                        raise
 
     def begin(self, page, tabs, seed):
         """Gives the user two new rooms in place of the former ones, and loads the page in both tabs."""
