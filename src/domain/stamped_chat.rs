@@ -217,8 +217,7 @@ mod tests {
             [("a\"1", "lobby", Some(3), Some(4)), ("", "", None, None)]
         {
             let mut ack = Message::of(Kind::Ack, "n1").with_id(id).in_room(room_id);
-            (ack.seq, ack.position) =
-                (seq, position.map(crate::domain::content::Position::Sequence));
+            (ack.seq, ack.position) = (seq, position.map(Position::Sequence));
             let entry = Message::of(Kind::Chat, "alice").with_id(id).in_room(room_id);
             assert_eq!(ack_of(&entry, "n1", seq, position), ack.to_frame());
         }

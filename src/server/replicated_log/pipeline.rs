@@ -21,7 +21,7 @@ use super::notices::{accepts, deliver};
 use crate::domain::ids::partners;
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
-use crate::domain::{Index, Kind, Message, NodeId, RequestError};
+use crate::domain::{Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::{Change, Decoded, Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
@@ -111,7 +111,7 @@ impl Committed<'_> {
                 let room = (room_id, receivers.clone());
                 deliver(storage, core, room, (earlier, Receiver::batches_updates), step);
             }
-            receivers.retain(|conn| accepts(core, *conn, Kind::Update));
+            receivers.retain(|conn| accepts(core, *conn, update.kind()));
             let frames = Frames::of_one(&update.to_frame());
             deliver(storage, core, (room_id, receivers), (frames, Receiver::batches_updates), step);
         }
@@ -162,8 +162,8 @@ impl LogEngine {
         core.may_write(session, &entry.message_id, step)?;
         self.may_forward(session, &entry.message_id)?;
         let outgoing = self.outgoing(conn, session, entry, step);
-        // Nearly half of a team's entries are read markers.
-        if outgoing.msg.kind() == Kind::Read && core.is_receiver(conn, |page| page.pace().is_some())
+        if handler_of(&outgoing.msg).can_wait
+            && core.is_receiver(conn, |page| page.pace().is_some())
         {
             self.forwards.push_unhurried(session, outgoing);
         } else {

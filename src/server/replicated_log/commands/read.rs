@@ -5,7 +5,8 @@ use crate::domain::content::ReadMarker;
 use crate::domain::request_checks::{check_id, parse};
 use crate::server::core::Request;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+/// Nearly half of a team's entries are read markers, and nobody is waiting for them.
+pub(super) const HANDLER: Handler = Handler { request, can_wait: true, tell, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     check_id(request.msg)?;
