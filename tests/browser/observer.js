@@ -211,6 +211,12 @@
     event.stopImmediatePropagation();
   });
 
+  // The page opens a file by clicking a link that is not in the document. The new tab would hide this one.
+  const { click } = HTMLElement.prototype;
+  HTMLAnchorElement.prototype.click = function () {
+    if (!this.target) click.call(this);
+  };
+
   // The parts of the page are equally likely, however many controls they have.
   function targets() {
     const parts = {};

@@ -74,12 +74,16 @@ class Judge:
                 break
         return seen
 
-    @staticmethod
-    def check_mentions(text, names):
+    def check_mentions(self, text, names):
         """`text` mentions exactly the people whose `names` the writer has seen, in that order."""
         users = re.findall(r"(?<![\\a-z])@(ann|bob|jg|kim-a|kim-b|here|channel)(?![a-z-])", re.sub("`[^`]*`", "", text))
-        fit = [name[1:] in (user, SHOWN.get(user), f"{SHOWN.get(user)} (@{user})") for name, user in zip(names, users, strict=False)]
-        assert len(users) == len(names) and all(fit), f"the field has shown {names}, and {text!r} was sent"
+        # The user may have typed a name into the own profile. If "b" is a word of that name, a typed "@b" means the user, without a highlight.
+        own = self.device.ask("PEOPLE", content={"names": ["ann"]})["content"]["people"][0].get("display_name", "")
+        shown = SHOWN | {"ann": own}
+        if "b" in re.split(r"\W+", own):
+            users, names = [user for user in users if user != "ann"], [name for name in names if name[1:] not in ("ann", own)]
+        fit = [name[1:] in (user, shown.get(user), f"{shown.get(user)} (@{user})") for name, user in zip(names, users, strict=False)]
+        assert len(users) == len(names) and all(fit), f"the field has shown {names}, and {text!r} was sent by {own!r}"
 
     def home(self):
         return self.device.ask("HOME")["content"]
@@ -449,7 +453,8 @@ class RandomUser(Case):
             page.switch(tab)
             # A new tab has the focus in its address bar.
             page.devtools("Page.bringToFront")
-            page.js("window.observer?.setOffline(false); history.replaceState(null, '', arguments[0])", f"#{rooms[0]}")
+            # The page may yet learn that it has lost its room, and open another one. That must not change the address.
+            page.js("window.observer?.setOffline(false); history.replaceState(null, '', arguments[0]); history.replaceState = history.pushState = () => {}", f"#{rooms[0]}")
             page.devtools("Page.resetNavigationHistory")
             page.reload()
             page.wait_for("#messages .replies")
