@@ -149,7 +149,7 @@ impl Player {
         if matches!(deed, Deed::SetTimedStatus(_, false))
             && self.clients.driver.machines().is_none()
         {
-            self.clients.pause(events::CLOCK_SKEW)?;
+            self.await_slowest_clock()?;
         }
         // Until a site has heard of a private room, an outsider who names it there asks for a new one.
         if matches!(deed, Deed::MakeRoom(_, true)) && self.situation.is_whole() {

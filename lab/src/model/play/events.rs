@@ -9,16 +9,26 @@ use crate::model::chat::{Role, Site};
 use crate::model::clients::ANSWER_LIMIT;
 use crate::model::driver::{Checked, Finding, Ms};
 use crate::model::session::{each, text};
-use crate::model::story::{Action, Event, SERVERS, Stage};
+use crate::model::story::{Action, Event, Mishap, SERVERS, Stage};
 
 /// A link counts as down after about ten seconds.
 const LONG_WAIT: Ms = 15_000;
 /// A message from before a site was linked notifies nobody there. Clocks decide that, and simulated ones differ by this much.
-pub(super) const CLOCK_SKEW: Ms = 11_000;
+const CLOCK_SKEW: Ms = 11_000;
+/// Two wrong clocks differ by up to this much more. The servers tolerate five minutes, so they correct neither.
+const WRONG_CLOCK_SKEW: Ms = 120_000;
 /// Changes of presence are sent once a second.
 const LAST_WAIT: Ms = 1500;
 
 impl Player {
+    /// Waits until each clock has reached the present log time, which a wrong clock may have left ahead.
+    pub(super) fn await_slowest_clock(&mut self) -> Checked {
+        let mut actions = self.lines.iter().map(|(action, _)| action);
+        let had_wrong_clock = actions
+            .any(|action| matches!(action, Action::Event(Event::Strike(_, Mishap::WrongClock, _))));
+        self.clients.pause(CLOCK_SKEW + if had_wrong_clock { WRONG_CLOCK_SKEW } else { 0 })
+    }
+
     /// Links the sites, and makes the first accounts.
     pub(super) fn found(&mut self) -> Checked {
         self.clients.await_recovery()?;
