@@ -13,14 +13,30 @@
 //! was lost or refused. A repeated message is recognized by (session, `message_id`).
 //!
 //! Promise: the messages of one session appear in a room in the order sent, also across reconnects.
+//!
+//! A round of replication wakes threads on all servers and syncs all disks, for one entry as for ten. So the entries of chat pages have
+//! an [`Urgency`], by which they share rounds.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::domain::fast_map::{FastMap, FastSet};
 use crate::domain::{Entry, Kind, Message, NodeId, Term};
 use crate::network::ConnId;
 use crate::server::planted;
+
+/// The least time between two forwardings of [`Urgency::Grouped`] messages.
+const GROUP_INTERVAL: Duration = Duration::from_millis(20);
+
+/// When a queued message is forwarded. Each message takes all earlier ones along, and none waits beyond the server's next tick.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Urgency {
+    AtOnce,
+    /// At once on a quiet server. A busy server forwards such messages together, once in each [`GROUP_INTERVAL`].
+    Grouped,
+    /// With the next other message, because nobody is waiting for this one.
+    Unhurried,
+}
 
 /// A client's uncommitted message.
 #[derive(Clone, Debug)]
@@ -50,6 +66,10 @@ pub struct ForwardQueue {
     passed_on: u64,
     /// The number of the last message that must not wait for others.
     urgent: u64,
+    /// The number of the last [`Urgency::Grouped`] message.
+    grouped: u64,
+    /// The earliest time at which the next group is forwarded.
+    next_group_at: Option<Instant>,
     /// How many were forwarded since the last restart.
     count: u64,
 }
@@ -57,14 +77,21 @@ pub struct ForwardQueue {
 impl ForwardQueue {
     /// Adds a message. If it is already in the queue, only updates its connection and returns false.
     pub fn push(&mut self, session: &str, outgoing: Outgoing) -> bool {
-        let is_new = self.push_unhurried(session, outgoing);
-        self.hurry();
+        self.push_with(session, outgoing, Urgency::AtOnce)
+    }
+
+    /// [`push`](Self::push) for a message that may wait for others.
+    pub(super) fn push_with(&mut self, session: &str, outgoing: Outgoing, when: Urgency) -> bool {
+        let is_new = self.insert(session, outgoing);
+        match when {
+            Urgency::AtOnce => self.hurry(),
+            Urgency::Grouped => self.grouped = self.last_number,
+            Urgency::Unhurried => {}
+        }
         is_new
     }
 
-    /// The same for a message that nobody is waiting for. It is forwarded with the next other message, or after [`hurry`](Self::hurry), and
-    /// so needs no round of replication and no syncs of its own.
-    pub(super) fn push_unhurried(&mut self, session: &str, outgoing: Outgoing) -> bool {
+    fn insert(&mut self, session: &str, outgoing: Outgoing) -> bool {
         let (numbers, bytes) = entry_of(&mut self.sessions, session);
         let known = numbers.get(&outgoing.msg.message_id);
         if let Some(known) = known.and_then(|number| self.queue.get_mut(number)) {
@@ -81,6 +108,14 @@ impl ForwardQueue {
     /// Makes all queued messages due.
     pub(super) fn hurry(&mut self) {
         self.urgent = self.last_number;
+    }
+
+    /// Makes the [`Urgency::Grouped`] messages due, unless the last group has left too recently.
+    pub(super) fn release_group(&mut self, now: Instant) {
+        if self.grouped > self.urgent && self.next_group_at.is_none_or(|at| now >= at) {
+            self.next_group_at = Some(now + GROUP_INTERVAL);
+            self.hurry();
+        }
     }
 
     /// Removes a message that was committed.
@@ -318,14 +353,35 @@ mod tests {
     fn an_unhurried_message_leaves_with_the_next_one_or_when_it_is_hurried() {
         let mut forwards = ForwardQueue::default();
         forwards.set_leader(Some(target(1)));
-        forwards.push_unhurried("s", outgoing("s", "a"));
+        forwards.push_with("s", outgoing("s", "a"), Urgency::Unhurried);
         assert_eq!(forwards.due(), None);
         forwards.push("t", outgoing("t", "b"));
         assert_eq!(ids(forwards.due()), pairs(&[("a", 1), ("b", 2)]));
-        forwards.push_unhurried("s", outgoing("s", "c"));
+        forwards.push_with("s", outgoing("s", "c"), Urgency::Unhurried);
         assert_eq!(forwards.due(), None);
         forwards.hurry();
         assert_eq!(ids(forwards.due()), pairs(&[("c", 3)]));
+    }
+
+    #[test]
+    fn a_grouped_message_waits_only_while_the_last_group_is_recent() {
+        let mut forwards = ForwardQueue::default();
+        forwards.set_leader(Some(target(1)));
+        let mut send = |id: Option<&str>, urgency, after_ms| {
+            if let Some(id) = id {
+                forwards.push_with("s", outgoing("s", id), urgency);
+            }
+            forwards.release_group(start() + Duration::from_millis(after_ms));
+            ids(forwards.due()).into_iter().map(|(id, _)| id).collect::<String>()
+        };
+        assert_eq!(send(Some("a"), Urgency::Grouped, 0), "a");
+        assert_eq!(send(Some("b"), Urgency::Grouped, 1), "");
+        assert_eq!(send(Some("c"), Urgency::Grouped, 19), "");
+        assert_eq!(send(None, Urgency::Grouped, 20), "bc");
+        assert_eq!(send(Some("d"), Urgency::Grouped, 21), "");
+        assert_eq!(send(Some("e"), Urgency::AtOnce, 22), "de");
+        assert_eq!(send(Some("f"), Urgency::Unhurried, 100), "");
+        assert_eq!(send(Some("g"), Urgency::Grouped, 101), "fg");
     }
 
     #[test]

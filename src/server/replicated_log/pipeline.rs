@@ -16,7 +16,7 @@ use self::changes::arrival_of;
 use super::LogEngine;
 use super::appender::{Appender, AppenderNotes};
 use super::commands::{handler_after, handler_of};
-use super::forwarding::{ForwardReceiver, Outgoing};
+use super::forwarding::{ForwardReceiver, Outgoing, Urgency};
 use super::notices::{accepts, deliver};
 use crate::domain::ids::partners;
 use crate::domain::message::ENVELOPE_BYTES;
@@ -161,14 +161,7 @@ impl LogEngine {
         let Request { conn, session, step, .. } = request;
         core.may_write(session, &entry.message_id, step)?;
         self.may_forward(session, &entry.message_id)?;
-        let outgoing = self.outgoing(conn, session, entry, step);
-        if handler_of(&outgoing.msg).can_wait
-            && core.is_receiver(conn, |page| page.pace().is_some())
-        {
-            self.forwards.push_unhurried(session, outgoing);
-        } else {
-            self.forwards.push(session, outgoing);
-        }
+        self.forward_request(core, conn, session, entry, step);
         core.note_written(session, 1, bytes, step);
         Ok(())
     }
@@ -196,6 +189,20 @@ impl LogEngine {
         self.forwards.push(session, self.outgoing(conn, session, entry, step));
     }
 
+    /// The same for the request of a client, which may be a page whose entries can wait for others.
+    pub(super) fn forward_request(
+        &mut self,
+        core: &Core,
+        conn: ConnId,
+        session: &str,
+        entry: Message,
+        step: &Step,
+    ) {
+        let gets_batches = core.is_receiver(conn, |receiver| receiver.pace().is_some());
+        let urgency = if gets_batches { handler_of(&entry).urgency } else { Urgency::AtOnce };
+        self.forwards.push_with(session, self.outgoing(conn, session, entry, step), urgency);
+    }
+
     fn outgoing(&self, conn: ConnId, session: &str, mut entry: Message, step: &Step) -> Outgoing {
         entry.session.get_or_insert_with(|| session.into());
         entry.arrival = arrival_of(&self.storage, &entry);
@@ -209,6 +216,7 @@ impl LogEngine {
         let leader = self.log.leader();
         self.pipeline.intake.lead(term.clone().filter(|_| leader.as_ref() == Some(me)));
         self.forwards.set_leader(leader.zip(term));
+        self.forwards.release_group(step.now);
         let Some((leader, messages)) = self.forwards.due() else { return };
         for mut msg in messages {
             if leader != *me {

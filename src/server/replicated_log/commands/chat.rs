@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency, must_all_run};
 use crate::domain::content::controls::Panel;
 use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::quotation::Reference;
@@ -21,7 +21,8 @@ use crate::server::planted;
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::services::{files, link_previews};
 
-pub(super) const HANDLER: Handler = Handler { append, is_certain: true, tell, ..PLAIN };
+pub(super) const HANDLER: Handler =
+    Handler { urgency: Urgency::Grouped, append, is_certain: true, tell, ..PLAIN };
 
 fn append(engine: &LogEngine, entry: &mut Cow<Message>, _: &mut Change) -> bool {
     if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
@@ -108,7 +109,7 @@ impl LogEngine {
             self.send_ack(core, conn, &entry, step);
         }
         entry.content = Content::Text(content);
-        self.forward(conn, session, entry, step);
+        self.forward_request(core, conn, session, entry, step);
         Ok(())
     }
 

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::blocks::STORE_SINCE;
+use super::forwarding::Urgency;
 use super::pipeline::{Answer, Committed};
 use super::services::{certificates, files, link_previews, mail, push, search};
 use super::upkeep::retention;
@@ -65,8 +66,8 @@ const REASON_BYTES_MAX: usize = 500;
 pub(crate) struct Handler {
     /// At the client's server: checks the request, and answers it or submits an entry.
     pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Handled,
-    /// Whether the entry of a page that gets batches may wait for another entry, with which it is forwarded.
-    pub(super) can_wait: bool,
+    /// When the entry is forwarded, if it is from a page that gets batches.
+    pub(super) urgency: Urgency,
     /// At the leader: whether to append the entry. It may rewrite the entry together with its change.
     pub(super) append: fn(&LogEngine, &mut Cow<Message>, &mut Change) -> bool,
     /// Whether the entry of a known session is never refused, so that `--ack leader` can answer before it is applied.
@@ -82,7 +83,7 @@ pub(crate) struct Handler {
 /// No client may request it. Its entry is appended as it is, is told to nobody, and is acknowledged or refused.
 pub(super) const PLAIN: Handler = Handler {
     request: |_, _, request| Err(request.out_of_place()),
-    can_wait: false,
+    urgency: Urgency::AtOnce,
     append: |_, _, _| true,
     is_certain: false,
     prepare: |_, _, _, _| {},

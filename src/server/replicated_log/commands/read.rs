@@ -1,12 +1,12 @@
 //! READ: a user has read a room up to a time. All sessions of the user are told.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Urgency, notice_of};
 use crate::domain::content::ReadMarker;
 use crate::domain::request_checks::{check_id, parse};
 use crate::server::core::Request;
 
 /// Nearly half of a team's entries are read markers, and nobody is waiting for them.
-pub(super) const HANDLER: Handler = Handler { request, can_wait: true, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { request, urgency: Urgency::Unhurried, tell, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     check_id(request.msg)?;
