@@ -78,9 +78,12 @@ impl<'a> ChatText<'a> {
     /// The parts of `text`, the content of a CHAT.
     #[inline]
     pub fn parse(text: &'a str) -> Self {
-        let Some(special) = text.strip_prefix(SPECIAL) else {
+        // Each message is parsed several times, and `strip_prefix` would call `memcmp` for this one byte.
+        let mut chars = text.chars();
+        if chars.next() != Some(SPECIAL) {
             return Self::new(TextKind::Words, text);
-        };
+        }
+        let special = chars.as_str();
         if let Some((tags, rest)) =
             special.strip_prefix("TAGS ").and_then(|special| special.split_once(SPECIAL))
         {

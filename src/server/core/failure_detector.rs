@@ -22,9 +22,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use indexmap::IndexMap;
 use serde::Serialize;
 
 use crate::domain::content::{Heartbeat, Liveness, MetadataVersion, StorageStatus};
+use crate::domain::fast_map::FastHash;
 use crate::domain::{Kind, Message, NodeId, Term};
 use crate::network::Transport;
 use crate::server::planted;
@@ -109,7 +111,7 @@ pub struct FailureDetector {
     pub(crate) node: NodeId,
     timing: DetectorTiming,
     pub(crate) server_timers: BTreeMap<NodeId, ServerTimer>,
-    pub(crate) client_timers: BTreeMap<String, ClientTimer>,
+    pub(crate) client_timers: IndexMap<String, ClientTimer, FastHash>,
     /// Each client, with a time before which its timer does not expire. A check skips the others: there may be tens of thousands.
     clients_due: BTreeSet<(Instant, String)>,
     neighbors: BTreeSet<NodeId>,
@@ -128,7 +130,7 @@ impl FailureDetector {
             node,
             timing,
             server_timers: BTreeMap::new(),
-            client_timers: BTreeMap::new(),
+            client_timers: IndexMap::default(),
             clients_due: BTreeSet::new(),
             neighbors: BTreeSet::new(),
             leader: None,
@@ -263,7 +265,7 @@ impl FailureDetector {
     }
 
     fn take_client(&mut self, session: &str) -> Option<ClientTimer> {
-        let (session, timer) = self.client_timers.remove_entry(session)?;
+        let (session, timer) = self.client_timers.swap_remove_entry(session)?;
         self.clients_due.remove(&(timer.due, session));
         Some(timer)
     }

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
 
+use indexmap::IndexMap;
 use parking_lot::Mutex;
 
 use crate::domain::content::DiscoveryContent;
+use crate::domain::fast_map::FastHash;
 use crate::domain::{Incarnation, Message, NodeId, Room, StampedChat};
 use crate::network::{ConnectionManager, TCPConnection, UDPHandler};
 use crate::server::core::failure_detector::{ClientTimer, ServerTimer};
@@ -40,7 +42,7 @@ fn every_field_of_the_class_diagram_that_is_private_here_has_its_type() {
     let _: fn(&ElectionModule) -> &NodeId = |module| &module.node;
     let _: fn(&FailureDetector) -> &NodeId = |detector| &detector.node;
     let _: fn(&FailureDetector) -> &BTreeMap<NodeId, ServerTimer> = |d| &d.server_timers;
-    let _: fn(&FailureDetector) -> &BTreeMap<String, ClientTimer> = |d| &d.client_timers;
+    let _: fn(&FailureDetector) -> &IndexMap<String, ClientTimer, FastHash> = |d| &d.client_timers;
     let _: fn(&UDPHandler) -> &UdpSocket = |udp| &udp.socket;
     let _: fn(&ConnectionManager) -> &Connections<NodeId> =
         |manager| &manager.active_connections_peer_to_peer;
