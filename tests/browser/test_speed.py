@@ -24,6 +24,14 @@ WATCH = """window.shown = new Promise(function look(resolve) {
 })"""
 
 
+def median_of_pairs(times):
+    """Chromium loads the page in a new process and in a used one by turns, and the new one takes twice as long.
+
+    A plain median would be of whichever kind came first. So this takes the mean of each two loads first.
+    """
+    return statistics.median(statistics.mean(pair) for pair in zip(times[::2], times[1::2], strict=True))
+
+
 @unittest.skipUnless(os.environ.get("TIMED"), "measures time: make pages")
 class ManyRooms(Case):
     ROOMS = tuple(f"room-{number:02}" for number in range(50))
@@ -84,7 +92,7 @@ class ManyRooms(Case):
         for program in programs:
             with mock.patch.object(servers, "PROGRAM", program):
                 runs.append((*self.prepare(language), []))
-        for page, url, times in runs * 15:
+        for page, url, times in runs * 16:
             page.go(url)
             times.append(round(page.call("/execute/async", {"script": "window.shown.then(arguments[0])", "args": []})))
             page.wait_for(".body", "see you")
@@ -93,9 +101,10 @@ class ManyRooms(Case):
             page.go("about:blank")
             # The browser's work of closing the page must not count for the next one.
             time.sleep(0.5)
-        for program, (*_, times) in zip(programs, runs, strict=True):
-            print(f"{program} shows the rooms to a browser in {language} after {statistics.median(times)} ms: {times}")
-        return [statistics.median(times) for *_, times in runs]
+        medians = [median_of_pairs(times) for *_, times in runs]
+        for program, median, (*_, times) in zip(programs, medians, runs, strict=True):
+            print(f"{program} shows the rooms to a browser in {language} after {median} ms: {times}")
+        return medians
 
     def test_50_rooms_are_shown_with_their_counts_within_500_ms(self):
         self.assertLess(self.medians("en")[0], 500)
