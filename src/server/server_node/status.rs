@@ -149,15 +149,15 @@ impl ServerNode {
     fn status_for(&self, reader: Reader, after: &str, step: &Step) -> ClusterStatus {
         let (names, next) = self.room_names(reader, after);
         let rooms = names.iter().map(|name| self.room_status(name, "", MEMBERS_TOLD).0);
-        let mut status = ClusterStatus { next, ..self.status_with(rooms.collect(), step) };
+        let mut status = self.status_with(rooms.collect(), next, step);
         status.rooms.retain(|room| !self.is_abandoned(room));
         status
     }
 
     /// The status for readers that may not see rooms and their members.
     pub(crate) fn status_without_rooms(&self, step: &Step) -> ClusterStatus {
-        let hidden_rooms = Some(self.count_rooms() as u64);
-        let mut status = ClusterStatus { hidden_rooms, ..self.status_with(Vec::new(), step) };
+        let mut status = self.status_with(Vec::new(), None, step);
+        status.hidden_rooms = Some(self.count_rooms() as u64);
         // Some findings follow from the settings, which are hidden next.
         status.operation.settings = self.engine.settings_report(&self.core);
         status.operation.findings = own_findings(&status);
@@ -179,7 +179,7 @@ impl ServerNode {
         let is_told = is_there && self.engine.may_know(&self.core, reader, room_id);
         let room = is_told.then(|| self.room_status(room_id, after, MEMBERS_TOLD_ALONE));
         let (room, next) = room.unzip();
-        ClusterStatus { next: next.flatten(), ..self.status_with(Vec::from_iter(room), step) }
+        self.status_with(Vec::from_iter(room), next.flatten(), step)
     }
 
     /// Whether nobody ever wrote in `room` and nobody is in it: after a typing error in `/join`, for example.
@@ -189,8 +189,13 @@ impl ServerNode {
         knows_messages && is_empty && !self.core.config.rooms.contains(&room.room_id)
     }
 
-    /// The status, with these rooms and without the settings.
-    fn status_with(&self, rooms: Vec<RoomStatus>, step: &Step) -> ClusterStatus {
+    /// The status, with these rooms and without the settings. Each copy of a status takes 2 KiB of the stack of each page's thread.
+    fn status_with(
+        &self,
+        rooms: Vec<RoomStatus>,
+        next: Option<String>,
+        step: &Step,
+    ) -> ClusterStatus {
         let mut status = ClusterStatus {
             node: self.core.server_id.clone(),
             state: self.state().to_string(),
@@ -202,7 +207,7 @@ impl ServerNode {
             servers: self.server_statuses(step),
             ring: self.core.ring(),
             rooms,
-            next: None,
+            next,
             hidden_rooms: None,
             storage: None,
             time: self.core.time_sync.state(step.now),

@@ -125,6 +125,8 @@ impl Compaction {
 
 impl LogEngine {
     /// Loads the snapshot that the log has instead of entries, if there is one.
+    // A whole state is large. Inlined, it would enlarge the stack of each connection's thread by a page.
+    #[inline(never)]
     pub(crate) fn take_over_snapshot(&mut self, core: &mut Core, step: &Step) {
         let recovers = !std::mem::replace(&mut self.upkeep.compaction.has_begun, true);
         if recovers {
@@ -168,6 +170,8 @@ impl LogEngine {
     }
 
     /// Starts a snapshot if one is due.
+    // For the same reason as `take_over_snapshot`.
+    #[inline(never)]
     pub(super) fn compact_when_due(&mut self, core: &Core, step: &Step) {
         let compaction = &mut self.upkeep.compaction;
         let is_linked =
