@@ -93,6 +93,15 @@ class Layout(TwoRooms):
         page.click(".menu [name=reply]")
         page.wait_for("#thread .body", "Read")
 
+    def test_only_a_message_of_emoji_is_large(self):
+        texts = {"🚀": True, "ℹ️ 1️⃣ 👍🏽": True, "go 🚀": False, "はい 🚀": False, "1 🚀": False, ":unknown:": False}  # noqa: RUF001
+        for text in texts:
+            post(self.bob, "lobby", text)
+        page = self.log_in()
+        page.wait_for(".body", ":unknown:")
+        sizes = page.js("return [...document.querySelectorAll('#messages .body')].map((body) => body.classList.contains('large'))")
+        self.assertEqual(sizes[-len(texts) :], list(texts.values()))
+
     def test_only_mentions_have_an_at_sign(self):
         self.bob.ask("CREATE", room_id="board", content={"members": ["ann"]})
         post(self.bob, "plans", "@ann look")

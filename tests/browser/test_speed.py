@@ -25,9 +25,9 @@ WATCH = """window.shown = new Promise(function look(resolve) {
 
 
 def median_of_pairs(times):
-    """Chromium loads the page in a new process and in a used one by turns, and the new one takes twice as long.
+    """Chromium may load the page in a new process and in a used one by turns, and the new one takes twice as long.
 
-    A plain median would be of whichever kind came first. So this takes the mean of each two loads first.
+    A plain median would then be of whichever kind came first. So this takes the mean of each two loads first.
     """
     return statistics.median(statistics.mean(pair) for pair in zip(times[::2], times[1::2], strict=True))
 

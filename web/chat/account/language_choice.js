@@ -70,9 +70,13 @@ async function choose(tag, beforeReload) {
   if (isOther && !isAllStored()) new Sheet(t("Language")).show(t("Language"), () => [hint(t("Another language needs a browser that lets this page store data."))]);
 }
 
-/** Fills the select with this `id`. @param {string} id @param {() => void} [beforeReload] stores what a reload would lose */
+/**
+ * Fills the select with this `id`, once. Call it only when the select is shown: the names of the languages would slow the page's start.
+ * @param {string} id @param {() => void} [beforeReload] stores what a reload would lose
+ */
 export function offerLanguages(id, beforeReload = () => {}) {
   const select = /** @type {HTMLSelectElement} */ ($(id));
+  if (selects.includes(select)) return;
   selects.push(select);
   select.append(...languageOptions(t("Automatic"), ofAll().language));
   select.onchange = () => choose(select.value, beforeReload);

@@ -33,8 +33,6 @@ export class Welcome {
       this.#asksUserName = false;
       this.#showUserName();
     };
-    // Passwords are never stored.
-    offerLanguages("welcome-language", () => keepForTab({ form: { names: this.#names.typed, asks: $("welcome").dataset.asks } }));
     $("welcome-form").onsubmit = async (event) => {
       event.preventDefault();
       if (!this.#invitation && hasAddress() && !$("password").value) return this.#ask("password");
@@ -142,6 +140,8 @@ export class Welcome {
 
   // Shows the fields for `what`: "name", "password" or "new". Password managers ignore the disabled ones.
   #ask(what) {
+    // Passwords are never stored.
+    offerLanguages("welcome-language", () => keepForTab({ form: { names: this.#names.typed, asks: $("welcome").dataset.asks } }));
     $("welcome").hidden = false;
     $("welcome").dataset.asks = what;
     $("password-part").hidden = $("password").disabled = what !== "password";

@@ -16,6 +16,7 @@ import { t, tc } from "../text/language.js";
 export function offerOwnMenu({ changePassword, leave }) {
   const menu = /** @type {HTMLDialogElement} */ ($("own-menu"));
   $("me").onclick = () => {
+    offerLanguages("own-language");
     showDialog(menu);
     placeMenu(menu, $("own").getBoundingClientRect());
   };
@@ -38,7 +39,6 @@ export function offerOwnMenu({ changePassword, leave }) {
   offerNotifications($("notifications"), () => keepPush(true).then(changed));
   offerSound($("sound"));
   offerThemes($("theme-switch"));
-  offerLanguages("own-language");
 }
 
 /** Call it for each frame. */
