@@ -204,7 +204,9 @@ fn measure(
 
 pub(super) fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {
     watch.begin("servers start")?;
-    let flags = ["--log=warn", "--guests=no", "--bootstrap-expect=3"].map(String::from).into();
+    // There is a room for every five people, so 25,000 people exceed the default limit.
+    let flags = ["--log=warn", "--guests=no", "--bootstrap-expect=3", "--rooms-max=20000"];
+    let flags = flags.map(String::from).into();
     let common =
         ClusterSettings { servers: settings.servers, design: "raft".into(), flags, has_key: true };
     let program = settings.program.as_deref();
