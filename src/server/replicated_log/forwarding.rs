@@ -402,7 +402,7 @@ mod tests {
     #[test]
     fn only_a_clients_change_is_dropped_when_it_is_late() {
         let mut forwards = ForwardQueue::default();
-        let later = start() + std::time::Duration::from_secs(1);
+        let later = start() + Duration::from_secs(1);
         let change = |id, conn, since| {
             let arrival = Some(crate::domain::content::Arrival { applied: 0, clock_ms: 0 }.into());
             Outgoing {
