@@ -94,7 +94,7 @@ class Layout(TwoRooms):
         page.wait_for("#thread .body", "Read")
 
     def test_only_a_message_of_emoji_is_large(self):
-        texts = {"🚀": True, "ℹ️ 1️⃣ 👍🏽": True, "go 🚀": False, "はい 🚀": False, "1 🚀": False, ":unknown:": False}  # noqa: RUF001
+        texts = {"🚀": True, "ℹ️ 1️⃣ 👍🏽": True, "go 🚀": False, "はい 🚀": False, "1 🚀": False, ":unknown:": False}
         for text in texts:
             post(self.bob, "lobby", text)
         page = self.log_in()
