@@ -250,6 +250,7 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
         (640, 5, None, "an edit was refused, since its server did not know a member's version yet"),
         (16, 1, Some(vec![0, 2]), "a client returned, and its earlier connection took its place"),
         (1_233_833, 5, Some(vec![0]), "a server kept a connection that its new snapshot had ended"),
+        (129_300_230, 3, None, "a session that a clock had expired was asked for a password"),
     ];
     for (seed, nodes, keep, _) in of_raft {
         let (design, nodes, keep) = (Design::Raft, Some(*nodes), keep.clone());

@@ -43,14 +43,31 @@ impl LogEngine {
                 || has_outlived_token(&self.storage, &session, step)
             {
                 log::info!("the login of {name} no longer counts: its session ends");
+                let error = why_ended(&self.storage, core, &session, name);
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
-                let message_id = String::new();
-                core.refuse(conn, &RequestError::PasswordNeeded { message_id, name }, step);
+                core.refuse(conn, &error, step);
             } else if is_in_closed_room(&self.storage, &self.feeds, core, &session) {
                 refuse_all(core, [conn], "you may no longer read one of your rooms", step);
             }
         }
+    }
+}
+
+/// The error for a `session` that may no longer use `name`. If only the session has expired, as after a jump of the clock, the client's
+/// token is still valid. So the client must start a new session, and not ask its user for a password.
+fn why_ended(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    session: &str,
+    name: String,
+) -> RequestError {
+    let had_login = core.presence.get(session).is_some_and(|info| info.logged_in);
+    let message_id = String::new();
+    if had_login && storage.session(session).is_none() {
+        RequestError::SessionExpired { message_id }
+    } else {
+        RequestError::PasswordNeeded { message_id, name }
     }
 }
 
