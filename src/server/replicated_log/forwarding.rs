@@ -14,8 +14,8 @@
 //!
 //! Promise: the messages of one session appear in a room in the order sent, also across reconnects.
 //!
-//! A round of replication wakes threads on all servers and syncs all disks, for one entry as for ten. So the entries of chat pages have
-//! an [`Urgency`], by which they share rounds.
+//! A round of replication wakes threads on all servers and syncs all disks, whether it carries one entry or ten. So an entry from a chat
+//! page may wait briefly for other entries, and share their round: see [`Urgency`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -50,7 +50,7 @@ function copyButton(code) {
 
 /** @param {string} words */
 function isOnlyEmoji(words) {
-  // Compiling the patterns below takes a tenth of the page's start, so ordinary text must not need them. One emoji is also a letter.
+  // Compiling the patterns below takes a tenth of the page's start, so ordinary text must not need them. The emoji ℹ counts as a letter in Unicode.
   if (words.length >= 200 || /(?!ℹ)\p{L}/u.test(words.replace(/:[^\s:]+:/g, ""))) return false;
   const parts = words.match(/\p{RGI_Emoji}|:[^\s:]+:|\S/gv) ?? [];
   return parts.length > 0 && parts.length <= LARGE_MAX && parts.every((part) => home.emoji.has(part) || /^\p{RGI_Emoji}$/v.test(part));
