@@ -43,7 +43,7 @@ impl LogEngine {
                 || has_outlived_token(&self.storage, &session, step)
             {
                 log::info!("the login of {name} no longer counts: its session ends");
-                let error = why_ended(&self.storage, core, &session, name);
+                let error = why_ended(&self.storage, core, &session, name, String::new());
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
                 core.refuse(conn, &error, step);
@@ -56,14 +56,14 @@ impl LogEngine {
 
 /// The error for a `session` that may no longer use `name`. If only the session has expired, as after a jump of the clock, the client's
 /// token is still valid. So the client must start a new session, and not ask its user for a password.
-fn why_ended(
+pub(super) fn why_ended(
     storage: &ReplicatedStorage,
     core: &Core,
     session: &str,
     name: String,
+    message_id: String,
 ) -> RequestError {
     let had_login = core.presence.get(session).is_some_and(|info| info.logged_in);
-    let message_id = String::new();
     if had_login && storage.session(session).is_none() {
         RequestError::SessionExpired { message_id }
     } else {
