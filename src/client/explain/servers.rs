@@ -36,6 +36,11 @@ pub(super) fn has_answered(said: &[&ClusterStatus], id: &NodeId) -> bool {
     said.iter().any(|status| status.node == *id)
 }
 
+/// Whether the server reports that it was removed from the cluster. Such a server follows no leader.
+pub(super) fn is_removed(status: &ClusterStatus) -> bool {
+    matches!(status.obstacle(), Some((Cause::Removed, _)))
+}
+
 /// Whether all servers know the members, and `id` is none of them.
 fn is_no_member(said: &[&ClusterStatus], id: &NodeId) -> bool {
     said.iter().map(|status| status.order.as_ref()).all(|order| {
@@ -175,18 +180,22 @@ fn waits(status: &ClusterStatus) -> Option<NamedFinding> {
     if order.voters.is_empty() || cause == Cause::NoMajority {
         return None; // The verdict reports it.
     }
-    // A contradiction of two logs names its own remedy.
-    let remedy = if cause == Cause::LogsContradict {
-        "The messages of both are still there: nothing is deleted before you decide."
-    } else {
-        "It resumes when a leader is elected; the first line says what that needs."
+    // In the first two cases, the server's sentence already says what to do.
+    let remedy = match cause {
+        Cause::LogsContradict => {
+            "The messages of both are still there: nothing is deleted before you decide."
+        }
+        Cause::Removed => "The chat does not depend on this server.",
+        _ => "It resumes when a leader is elected; the first line says what that needs.",
     };
     Some(Condition::ServerWaits.note(format!("{}: {waits_for}.", status.node), remedy))
 }
 
 /// Designs with one order: a server that follows an earlier leader, or none.
 fn other_leader(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<NamedFinding> {
-    status.order.as_ref()?;
+    if status.order.is_none() || is_removed(status) {
+        return None;
+    }
     let led = said.iter().filter(|status| status.order.is_some() && status.leader.is_some());
     let newest = led.max_by_key(|status| status.term)?;
     let (node, leader, term) = (&status.node, names(&newest.leader), newest.term);

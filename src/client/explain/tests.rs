@@ -248,6 +248,27 @@ fn one_still_follows_an_old_leader_and_one_knows_none() {
 }
 
 #[test]
+fn a_removed_server_is_not_said_to_wait_for_a_leader() {
+    for last_leader in ["", "n2"] {
+        let mut removed = ordered("n3", last_leader, &ALL, &[], 5);
+        removed.wait_cause = Some(crate::domain::Cause::Removed);
+        removed.order.as_mut().unwrap().waits_for = Some("removed".into());
+        let said =
+            vec![ordered("n1", "n2", &ALL, &[], 5), ordered("n2", "n2", &ALL, &[], 5), removed];
+        for finding in diagnose(&answers(said.clone())) {
+            assert!(!finding.remedy.unwrap().contains("leader"));
+        }
+        assert_eq!(
+            lines(said),
+            [
+                "! New rooms work only on n1 and n2: n3 was removed from the cluster, but still runs.",
+                "· n3: removed.",
+            ]
+        );
+    }
+}
+
+#[test]
 fn a_ring_in_two_parts() {
     let said = vec![
         ring("n1", "n2", &["n1", "n2"], &["n3"]),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::servers::SLOW_DISK_MS;
+use super::servers::{SLOW_DISK_MS, is_removed};
 use super::{Condition, NamedFinding, ServerAnswer, names};
 use crate::domain::content::sites::Standing;
 use crate::domain::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
@@ -161,15 +161,20 @@ fn no_new_rooms(said: &[&ClusterStatus]) -> Option<NamedFinding> {
         [] => "No room can be made now".into(),
         _ => format!("New rooms work only on {}", names(others)),
     };
-    Some(Condition::NoNewRooms.trouble(
-        format!("{place}: {}.", reasons.join("; ")),
-        "Servers find a leader within seconds, and clients move to a server that has one. If this persists, see below.",
-    ))
+    let remedy = if said.iter().all(|status| others.contains(&&status.node) || is_removed(status)) {
+        format!("Stop {}, or see below for how to undo the removal.", names(refusing))
+    } else {
+        "Servers find a leader within seconds, and clients move to a server that has one. If this persists, see below.".into()
+    };
+    Some(Condition::NoNewRooms.trouble(format!("{place}: {}.", reasons.join("; ")), remedy))
 }
 
 /// Why the server of `status` would refuse a new room: that takes a leader that it reaches, and that still leads.
 fn why_no_new_rooms(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<String> {
     let node = &status.node;
+    if is_removed(status) {
+        return Some(format!("{node} was removed from the cluster, but still runs"));
+    }
     let Some(leader) = &status.leader else { return Some(format!("{node} knows no leader")) };
     let is_live = |server: &ServerStatus| server.id == *leader && server.state != Liveness::Dead;
     if !status.servers.iter().any(is_live) {
