@@ -262,7 +262,7 @@ impl Client {
         };
         if !is_answer {
             if state.capabilities.has("echo-message") {
-                said.lines = self.names.lines(&msg, state.capabilities);
+                said.lines = self.names.echo(&msg, state.capabilities);
             }
             return true;
         }

@@ -102,11 +102,27 @@ impl Names {
         }
     }
 
+    /// The lines about `msg` for the client that has sent it. That client knows what it has replied to, and expects only its own line back.
+    pub(super) fn echo(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
+        if msg.kind() != Kind::Chat {
+            return self.lines(msg, capabilities);
+        }
+        let mut lines = self.content_lines(msg, capabilities);
+        lines.extend(ping_after(msg));
+        lines
+    }
+
     /// The lines of the stored CHAT `msg`, without its quotation.
     pub(super) fn stored_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
+        let mut lines = self.content_lines(msg, capabilities);
+        lines.extend(self.replied_to(msg, capabilities));
+        lines
+    }
+
+    /// The text of the stored CHAT `msg`, and the link to its files.
+    fn content_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
         let mut lines = self.chat(msg, capabilities, true);
         lines.extend(self.link(msg, capabilities));
-        lines.extend(self.replied_to(msg, capabilities));
         if let (Some(index), [_, further @ ..]) = (msg.seq, &mut lines[..]) {
             self.further.name((index, TEXT), further, capabilities);
         }

@@ -279,7 +279,7 @@ impl<'a> Session<'a> {
     /// Adds what `notices` of the client's own request are.
     pub(super) fn add_notices(&mut self, notices: &[Message]) {
         for msg in notices {
-            self.replies.extend(self.names.lines(msg, self.capabilities));
+            self.replies.extend(self.names.echo(msg, self.capabilities));
         }
     }
 

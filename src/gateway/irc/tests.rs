@@ -76,20 +76,10 @@ fn tags_of_clients_are_passed_on_to_those_who_want_them() {
         "@msgid=7;+draft/react=:) :alice!alice@test TAGMSG #lobby",
     ];
     assert_eq!(play("echo-message message-tags", said), expected);
-    // The fake server gives each message the index 7, so these replies answer themselves.
-    let expected = [
-        ":alice!alice@test PRIVMSG #lobby :me too",
-        ":alice!alice@test NOTICE #lobby :[replies to] alice: me too",
-    ];
-    assert_eq!(play("echo-message", said), expected);
+    assert_eq!(play("echo-message", said), [":alice!alice@test PRIVMSG #lobby :me too"]);
     assert_eq!(
         play("echo-message labeled-response batch", "@label=a;+draft/reply=7 NOTICE #lobby :hi\n"),
-        [
-            "@label=a :n1.test BATCH +1 labeled-response",
-            "@batch=1 :alice!alice@test NOTICE #lobby :hi",
-            "@batch=1 :alice!alice@test NOTICE #lobby :[replies to] alice: hi",
-            ":n1.test BATCH -1",
-        ]
+        ["@label=a :alice!alice@test NOTICE #lobby :hi"]
     );
 }
 
