@@ -203,7 +203,7 @@
   on("pagehide", () => sessionStorage.setItem("observer", JSON.stringify({ tab, isOffline, shown: [...shown], isDeliberate, room: openRoom(), draft: draft() })));
 
   // What would end the session, change the account, or open a window of the browser.
-  const AVOIDED = "#leave, [name=leave], #show-guide, #notifications, #greeting-notify, a[target], select, label:has(select), [type*=time], .attach, .download, [name=photo] *, [name=password] button, [name=end-login] *";
+  const AVOIDED = "#leave, [name=leave], #show-guide, #greeting-help, #notifications, #greeting-notify, a[target], select, label:has(select), [type*=time], .attach, .download, [name=photo] *, [name=password] button, [name=end-login] *";
   on("click", (event) => {
     // The step that logs out clicks by script.
     if (!event.target.closest(AVOIDED) || (event.target.matches("#leave") && !event.isTrusted)) return;

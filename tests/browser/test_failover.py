@@ -77,6 +77,7 @@ class Story(TeamCase):
         n2.kill()
         n3.kill()
         page.wait_for("#notice.warning", "No server can be reached")
+        page.wait_for("#notice.warning", "If the chat has moved, try its other addresses.")
         page.type("#field", "unsent" + ENTER + "a draft")
         page.screenshot("no-server")
         page.quit()

@@ -367,7 +367,7 @@ $("chat").onclick = ({ target }) => {
   const named = target.closest("[data-person]");
   if (named && !named.closest("a")) showCard(named.dataset.person, named);
 };
-for (const [step, item] of Object.entries({ help: "show-help", notify: "notifications", profile: "show-profile" })) $(`greeting-${step}`).onclick = () => $(item).click();
+for (const [step, item] of Object.entries({ help: "show-guide", notify: "notifications", profile: "show-profile" })) $(`greeting-${step}`).onclick = () => $(item).click();
 $("get-account").onclick = showHowToGetAccount;
 $("shade").onclick = go.closeDrawer;
 addConversation.onclick = go.showPeople;

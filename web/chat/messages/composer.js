@@ -311,7 +311,7 @@ export class Composer {
     // On a phone, Enter starts a new line, and the button sends.
     // So it does in a block of code that is not closed yet.
     const sends = event.key === "Enter" && !event.shiftKey && (event.ctrlKey || event.metaKey || this.field.value.split(/`{3,}/).length % 2 === 1);
-    if (sends && matchMedia("(pointer: fine), (hover: hover)").matches) {
+    if (sends && !matchMedia("(pointer: coarse) and (hover: none)").matches) {
       event.preventDefault();
       this.#submit();
     }

@@ -58,7 +58,7 @@ export function clearMemberList() {
 
 /** @param {Room} room @param {string} name @param {boolean} isHere @param {string} [absence] the text of AWAY */
 function rowOf(room, name, isHere, absence) {
-  const role = markOf(name) || (room.moderators.has(name) && t("moderator"));
+  const role = markOf(name) || (room.moderators.has(name) && (people.accounts.get(name)?.role === "admin" ? t("admin") : t("moderator")));
   const notes = [name === room.me && t("you"), role, statusOf(name) && isolated(statusOf(name)), absence !== undefined && (absence ? isolated(absence) : t("away"))];
   const note = notes.filter(Boolean).join(" · ");
   const button = element("button", { type: "button", title: `@${name}` }, nameOf(name));

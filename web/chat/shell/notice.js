@@ -45,7 +45,9 @@ const spaced = (links) => links.flatMap((one) => [" ", one]);
 // There is no connection, until the next notice. `why` is a sentence, and `others` are servers that the user can try by hand.
 export function warnOffline(why, others = []) {
   const kept = isAllStored() ? t("What you write waits in this browser.") : t("What you write is lost if you close this tab.");
-  const parts = [element("b", {}, why), ` ${kept}`, ...spaced(others.map(linkTo))];
+  // Servers refuse the page of an address that the chat has given up, and a browser reports that like a dead server.
+  const advice = others.length > 0 ? [t("If the chat has moved, try its other addresses."), ...others.map(linkTo)] : [];
+  const parts = [element("b", {}, why), ` ${kept}`, ...spaced(advice)];
   // A link must not be replaced while the user points at it.
   if (element("p", {}, ...parts).textContent !== $("notice").textContent) show("warning", parts);
 }

@@ -4,6 +4,7 @@ import { offerLanguages } from "../account/language_choice.js";
 import { home, isQuiet, statusOf } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { changed, chat, knowsServers } from "../model/state.js";
+import { HOME } from "../session/dial.js";
 import { placeMenu, showDialog } from "../widgets/dialog.js";
 import { $, write } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
@@ -11,6 +12,12 @@ import { offerNotifications, offerSound } from "./attention.js";
 import { keepPush } from "./push.js";
 import { offerThemes } from "./theme.js";
 import { t, tc } from "../text/language.js";
+
+/** The URL of another page at the server of the connection, because the server of this page may be down. @param {string} path @returns {string} */
+function pageOfLiveServer(path) {
+  const { session } = chat;
+  return session?.isOnline && session.address !== HOME ? `//${session.address}/${path}` : path;
+}
 
 /** @param {{changePassword: Parameters<typeof import("../account/account.js").showLogins>[0], leave: () => void}} hooks */
 export function offerOwnMenu({ changePassword, leave }) {
@@ -26,7 +33,7 @@ export function offerOwnMenu({ changePassword, leave }) {
     "show-mail": async () => (await import("../account/account.js")).showMailAndPush(),
     "show-quiet": async () => (await import("../account/profile.js")).showQuietTimes(),
     "show-help": () => showDialog(/** @type {HTMLDialogElement} */ ($("help"))),
-    "show-guide": () => window.open("guide", "_blank", "noopener"),
+    "show-guide": () => window.open(pageOfLiveServer("guide"), "_blank", "noopener"),
     leave,
   };
   for (const [id, use] of Object.entries(items)) {
@@ -51,6 +58,8 @@ export function drawOwnMenu() {
   const showsServer = knowsServers() && !session.hasAccount;
   $("server").hidden = !showsServer;
   $("show-servers").hidden = !knowsServers() || showsServer;
+  const clusterPage = pageOfLiveServer("cluster");
+  for (const id of ["server", "show-servers"]) if ($(id).getAttribute("href") !== clusterPage) $(id).setAttribute("href", clusterPage);
   write("my-status", showsServer ? "" : session.isOnline ? statusOf(session.name) || tc("a person", "Online") : t("Connecting…"));
   dress($("my-face"), session.name);
   $("my-face").classList.toggle("online", session.isOnline);
