@@ -60,7 +60,9 @@ pub(super) fn adapted(advice: &str) -> String {
 fn with_equivalents(advice: &str) -> String {
     let (text, end) = advice.split_at(advice.trim_end().len());
     let named = EQUIVALENTS.iter().filter(|(command, _)| text.contains(command));
-    named.fold(text.to_string(), |text, (_, how)| text + "\nWith Compose, " + how) + end
+    let indent = &text[..text.len() - text.trim_start_matches(' ').len()];
+    named.fold(text.to_string(), |text, (_, how)| format!("{text}\n{indent}With Compose, {how}"))
+        + end
 }
 
 /// Replaces each flag with its variable, except within a command that `advice` recommends.
@@ -115,6 +117,7 @@ mod tests {
     #[test]
     fn a_command_that_a_container_refuses_gets_its_equivalent() {
         assert!(with_equivalents("run: roundtable recover\n").ends_with(" chat recover\n"));
+        assert!(with_equivalents("  → roundtable recover\n").contains("\n  With Compose, "));
         assert_eq!(with_equivalents("see roundtable explain\n"), "see roundtable explain\n");
     }
 }

@@ -21,7 +21,7 @@ use crate::domain::content::operation::Original;
 use crate::domain::content::settings::Values;
 use crate::domain::ids::Name;
 use crate::domain::input::{name, trim};
-use crate::domain::{Key, Kind, NodeId};
+use crate::domain::{Address, Key, Kind, NodeId};
 use crate::error::StartError;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
@@ -231,11 +231,15 @@ fn lineage_with_take_overs(
 
 /// The addresses of the members and of the founders. A log from before version 0.7 has only those of the founders.
 pub(super) fn addresses_in(stored: &Stored) -> BTreeSet<String> {
-    let recorded = Machines::latest(&stored.records).addresses;
-    let mut addresses: BTreeSet<_> = recorded.values().map(ToString::to_string).collect();
+    members_in(stored).iter().map(|(_, address)| address.to_string()).collect()
+}
+
+/// The founders and the current members in `stored`. A founder that has moved is listed with both addresses.
+pub(super) fn members_in(stored: &Stored) -> Vec<(NodeId, Address)> {
+    let mut addresses = Vec::from_iter(Machines::latest(&stored.records).addresses);
     for record in stored.records.iter().filter(|record| record.kind() == Kind::Members) {
         if let Ok(MembersContent::Valid { members }) = record.content.parse() {
-            addresses.extend(members.voters.values().map(|voter| voter.address.to_string()));
+            addresses.extend(members.voters.into_iter().map(|(id, voter)| (id, voter.address)));
         }
     }
     addresses

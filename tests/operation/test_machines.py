@@ -65,6 +65,15 @@ class Machines(MachineCase):
         dead.close()
         until("all is well", lambda: new.operate("explain", "--check", code=None).returncode == 0)
 
+    def test_the_only_server_moves_without_a_warning_about_other_servers(self):
+        (machine,) = self.machines(1)
+        machine.set_up("init")
+        for _ in range(2):
+            address = f"127.0.0.1:{free_port()}"
+            said = run("init", "--move", "--dir", machine.folder, "--listen", address, "--advertise", address)
+            self.assertNotIn("no other server", said.stderr)
+            self.assertIn(address, run("member", "list", "--dir", machine.folder).stdout + run("status", "--dir", machine.folder).stdout)
+
     def test_a_moved_or_copied_folder_starts(self):
         (machine,) = self.machines(1)
         machine.set_up("init")

@@ -10,6 +10,7 @@ use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::warn;
 use crate::client::fetch_status;
+use crate::config::is_loopback;
 use crate::domain::content::operation::{Progress, Task};
 use crate::domain::content::{ClusterStatus, Liveness};
 use crate::error::StartError;
@@ -58,6 +59,11 @@ pub(super) fn check(
     }
     if faults.is_empty() {
         return Ok(());
+    }
+    if is_loopback(&address) && !live().all(|server| is_loopback(&server.address)) {
+        warn(&format!(
+            "no other machine can connect to {address}; set --advertise to this machine's host name or IP address"
+        ));
     }
     Err(StartError::Other(format!(
         "this machine is not reached at {address} ({}), so {consequence}",

@@ -3,7 +3,7 @@
 use super::{Installation, MachineArgs, own_server, reach, service};
 use crate::cli::connect::Servers;
 use crate::cli::explain::ask_everyone;
-use crate::cli::restore::addresses_in;
+use crate::cli::restore::{addresses_in, members_in};
 use crate::cli::warn;
 use crate::client::explain::address;
 use crate::client::fetch_status;
@@ -47,7 +47,10 @@ fn check(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), Sta
     let answers = ask_everyone(Vec::from_iter(addresses), own.tls.as_ref());
     let mut statuses = answers.into_iter().filter_map(|answer| answer.status.ok());
     let Some(cluster) = statuses.find(|status| status.cluster_id == verified.cluster_id) else {
-        warn("no other server of this cluster answers, so the new address is not checked");
+        let own_id = install.id()?;
+        if members_in(&stored).iter().any(|(id, _)| *id != own_id) {
+            warn("no other server of this cluster answers, so the new address is not checked");
+        }
         return Ok(());
     };
     install.set_peers(&cluster);

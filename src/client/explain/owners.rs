@@ -34,7 +34,7 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         NamedFinding {
             condition: Condition::PlaceShared,
             weight,
-            what: format!("This chat shares a place with another chat{id}. {}", Vec::from_iter(what).join(" ")),
+            what: format!("This chat shares its backup location, bucket or domain with another chat{id}. {}", Vec::from_iter(what).join(" ")),
             remedy: Some(format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}")),
         }
     });

@@ -64,7 +64,7 @@ pub(super) fn original_runs(status: &ClusterStatus) -> Option<NamedFinding> {
     let chat =
         if has_undone { "a chat that was given up" } else { "the chat from before the recovery" };
     Some(Condition::OriginalRuns.trouble(
-        format!("A server of {chat} runs at {address}. Messages that people write there do not reach this chat."),
+        format!("A server of {chat} runs at {address}. If it still accepts messages, they do not reach this chat."),
         format!("Keep this chat, and stop every server of the old chat. {EXPORT}. {REJOIN}"),
     ))
 }

@@ -163,7 +163,7 @@ fn no_majority() {
     assert_eq!(
         findings[0].remedy.as_deref(),
         Some(
-            "Restart 1 of n2 and n3 with their data folders, or repair the network to them. If their disks are lost for good, \
+            "Restart at least 1 of the missing servers (n2 and n3) with their data folders, or repair the network to them. If their disks are lost for good, \
              stop all servers but n1, and run on its machine: roundtable recover (add the --dir of init or join, if there was one). \
              If you start n1 by hand, restart it with the same flags as: roundtable server --recover 00000000000000c1"
         )

@@ -159,7 +159,7 @@ fn no_new_rooms(said: &[&ClusterStatus]) -> Option<NamedFinding> {
         said.iter().map(|status| &status.node).filter(|id| !refusing.contains(id)).collect();
     let place = match others.as_slice() {
         [] => "No room can be made now".into(),
-        _ => format!("New rooms work only on {}", names(others)),
+        _ => format!("New rooms work only on {}", names(others.iter().copied())),
     };
     let remedy = if said.iter().all(|status| others.contains(&&status.node) || is_removed(status)) {
         format!("Stop {}, or see below for how to undo the removal.", names(refusing))
@@ -249,7 +249,7 @@ fn nobody_writes(
     let mut remedy = match missing {
         [one] => format!("Restart {one} with its data folder, or repair the network to it."),
         _ => format!(
-            "Restart {needed} of {} with their data folders, or repair the network to them.",
+            "Restart at least {needed} of the missing servers ({}) with their data folders, or repair the network to them.",
             names(missing.iter().copied())
         ),
     };

@@ -44,7 +44,8 @@ impl KnownHosts<'_> {
         }
         let (shown, name) = (visible(origin), visible(split(authority).0));
         Err(format!(
-            "The page of {shown} may not use this server. A proxy in front of the server must pass on the header Host. \
+            "The page of {shown} may not use this server. If the chat has left that address, people must open a new one. \
+             If a proxy is in front of the server, the proxy must pass on the header Host. \
              If {name} is a name of these servers, start all with --web-host {name}"
         ))
     }

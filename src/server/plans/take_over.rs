@@ -142,18 +142,22 @@ fn parts_taken(
         chat.is_some_and(|id| ancestry.ancestor(id).is_some() && ancestry.turn_against(id) == 0)
     });
     let parts = [
-        (backups > 0, format!("{}, which it deletes later", counted(backups as u64, "backup"))),
+        (
+            backups > 0,
+            format!("{}, which this chat deletes later", counted(backups as u64, "backup")),
+        ),
         (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
         (
             has_bucket || waiting.contains_key("files-at"),
-            "the bucket, where it deletes the files that its people delete".into(),
+            "the bucket, where this chat deletes the files that its people delete".into(),
         ),
         (orders, "the orders of certificates".into()),
         (waiting.contains_key("smtp-server"), "sending mail".into()),
         (waiting.contains_key("push"), "sending push notifications".into()),
         (
             is_unreplaced_ancestor || is_successor(chat, statuses),
-            "its users, because its servers stop serving when they meet this chat".into(),
+            "the users, because the other chat's servers stop serving when they reach this chat"
+                .into(),
         ),
     ];
     parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
