@@ -36,11 +36,16 @@ fn replace(cluster: &mut Cluster, index: usize, program: &str) {
 
 /// Three servers of the previous release, with these `flags`.
 fn old_cluster(flags: &[&str]) -> Cluster {
+    founded_by(&std::env::var("PREVIOUS_PROGRAM").unwrap(), flags)
+}
+
+/// Three servers of `program`. A cluster that this version has founded would admit no older server.
+fn founded_by(program: &str, flags: &[&str]) -> Cluster {
     let mut cluster = Cluster::start(3, &[&["--design", "raft"], flags].concat());
     cluster.stop_all();
     for server in &mut cluster.servers {
         fs::remove_dir_all(&server.data).unwrap();
-        server.program = std::env::var("PREVIOUS_PROGRAM").unwrap().into();
+        server.program = program.into();
     }
     cluster.restart_all();
     cluster
@@ -322,8 +327,8 @@ fn kills_at_any_time_of_the_conversion_lose_nothing() {
 #[ignore = "needs the program of the previous release: make upgrade-test"]
 fn a_new_type_of_entry_waits_until_all_servers_know_it() {
     let previous = std::env::var("PROGRAM_WITHOUT_ERASE").unwrap();
-    let mut cluster = Cluster::start(3, &["--design", "raft"]);
-    replace(&mut cluster, 2, &previous);
+    let mut cluster = founded_by(&previous, &[]);
+    (0..2).for_each(|index| replace(&mut cluster, index, PROGRAM));
     let address = cluster.address(0).to_string();
     output_of(&["user", "add", "alice", "--invite", "--connect", &address]);
     let remove = ["user", "remove", "alice", "--messages", "--connect", &address];
