@@ -85,6 +85,11 @@ pub(crate) trait Driver {
         TrueTime::default()
     }
 
+    /// How far a fault has set back the slowest clock.
+    fn clock_lag(&self) -> Ms {
+        0
+    }
+
     /// What only servers with threads and disks have.
     fn machines(&mut self) -> Option<&mut dyn Machines>;
 }

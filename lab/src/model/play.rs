@@ -145,10 +145,7 @@ impl Player {
         self.lines.push((Action::Deed(who.into(), deed.clone()), Ending::Unanswered));
         self.is_settled = false;
         self.submit(attempt, &target)?;
-        // Each server ends a status by its own clock.
-        if matches!(deed, Deed::SetTimedStatus(_, false))
-            && self.clients.driver.machines().is_none()
-        {
+        if matches!(deed, Deed::SetTimedStatus(_, false)) {
             self.await_slowest_clock()?;
         }
         // Until a site has heard of a private room, an outsider who names it there asks for a new one.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::{Ending, Player};
+use crate::model::chat::deed::Deed;
 use crate::model::chat::{Role, Site};
 use crate::model::clients::ANSWER_LIMIT;
 use crate::model::driver::{Checked, Finding, Ms};
@@ -21,12 +22,26 @@ const WRONG_CLOCK_SKEW: Ms = 120_000;
 const LAST_WAIT: Ms = 1500;
 
 impl Player {
-    /// Waits until each clock has reached the present log time, which a wrong clock may have left ahead.
+    /// Each server ends a status by its own clock. So if a status has ended, this waits until each clock has reached the present log time.
+    /// A wrong clock may have left that time ahead, and a rollback may have set a whole site's clocks back.
     pub(super) fn await_slowest_clock(&mut self) -> Checked {
-        let mut actions = self.lines.iter().map(|(action, _)| action);
-        let had_wrong_clock = actions
-            .any(|action| matches!(action, Action::Event(Event::Strike(_, Mishap::WrongClock, _))));
-        self.clients.pause(CLOCK_SKEW + if had_wrong_clock { WRONG_CLOCK_SKEW } else { 0 })
+        let has_played =
+            |is_wanted: fn(&Action) -> bool| self.lines.iter().any(|(action, _)| is_wanted(action));
+        if !has_played(|action| matches!(action, Action::Deed(_, Deed::SetTimedStatus(_, false))))
+            || self.clients.driver.machines().is_some()
+        {
+            return Ok(());
+        }
+        let mut skew = CLOCK_SKEW;
+        if has_played(|action| {
+            matches!(action, Action::Event(Event::Strike(_, Mishap::WrongClock, _)))
+        }) {
+            skew += WRONG_CLOCK_SKEW;
+        }
+        if has_played(|action| matches!(action, Action::Event(Event::RollBack(_)))) {
+            skew += self.clients.driver.clock_lag();
+        }
+        self.clients.pause(skew)
     }
 
     /// Links the sites, and makes the first accounts.
@@ -89,6 +104,7 @@ impl Player {
             Event::AddAccount(name, site) => self.add_account(name, *site)?,
             Event::RollBack(site) | Event::Restore(site) => {
                 self.go_back(*site, &before.backups[site])?;
+                self.await_slowest_clock()?;
             }
             Event::Resume(site) => {
                 self.clients.order(*site, "SITE", json!({"kind": "resume"}))?;

@@ -172,6 +172,11 @@ impl Driver for Simulation {
         Ok(())
     }
 
+    fn clock_lag(&self) -> Ms {
+        let errors = self.world.machines.iter().map(|machine| machine.wall_error);
+        errors.fold(0, i64::min).unsigned_abs()
+    }
+
     fn has_recovered(&mut self) -> bool {
         self.has_recovered
     }
