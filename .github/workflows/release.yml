@@ -1,4 +1,4 @@
-# For a tag such as v0.7.0: a draft release with a package, an archive and an image for each processor, the site, the playground, and checksums.
+# For a tag such as v0.8.0: a draft release with a package, an archive and an image for each processor, the site, the playground, and checksums.
 # Started by hand, it builds and tests the same files, and makes no draft.
 # publish.yml goes on when the draft is published. Checked with actionlint, but not yet run on GitHub.
 name: Release
