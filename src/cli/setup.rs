@@ -185,6 +185,9 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
 
 /// The machine's key, or else that of the backup, or else a new one.
 fn key_for(args: &InitArgs, install: &Installation) -> Result<Key, StartError> {
+    if args.restore.is_some() && args.key_file.as_ref().is_some_and(|file| !file.exists()) {
+        warn("a restore needs your copy of the lost chat's key; put that copy into the key file");
+    }
     // The variable of this flag may still name the key of another cluster.
     let of_backup =
         args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
@@ -230,7 +233,8 @@ fn restore_into(
 ) -> Result<changes::Waiting, StartError> {
     if install.has_data() {
         let problem =
-            "has data, so nothing was restored; stop the server, and move it away first".into();
+            "has data, so nothing was restored; stop the server, and move this folder away first"
+                .into();
         let refusal = StartError::Data { path: install.data(), problem, source: None };
         return install.get("recover").map(|_| changes::Waiting::default()).ok_or(refusal);
     }

@@ -101,6 +101,7 @@ fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFindi
     rest.extend(risks::findings(said));
     rest.extend(certificates::findings(said));
     rest.extend(owners::findings(said));
+    rest.extend(said.iter().copied().find_map(owners::earlier_chat));
     rest.extend(address::wrong_port(first));
     rest.sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     std::iter::once(verdict).chain(rest).collect()

@@ -170,6 +170,7 @@ class CommandLine(MachineCase):
         until("the empty server has the remedy", lambda: "roundtable recover" in machine.operate("explain", code=None).stdout)
         machine.wipe()
         self.assertRegex(machine.set_up("init", "--backup-to", place).stderr, "NEW and empty, but .* backups? of an earlier chat")
+        until("explain repeats the warning", lambda: "backups of an earlier chat" in machine.operate("explain").stdout)
 
     def test_a_named_installation_wins_over_discovery_and_another_one_is_warned_of(self):
         (machine,) = self.machines(1)

@@ -139,7 +139,7 @@ pub(super) fn offer_take_over(own: &Servers) -> Option<()> {
     (!is_named).then(|| {
         say!(
             "\nThis chat is a copy of the chat {original}, whose servers still take messages if they return.\n\
-             Only if that chat is gone for good, and never in a trial: roundtable backups take-over {original}"
+             If that chat is gone for good, and this is no trial, take over: roundtable backups take-over {original}"
         );
     })
 }

@@ -152,8 +152,17 @@ pub(super) fn choose(
     };
     let usable = ranked(backups, usable, read_rank)?;
     let newest = usable.last().ok_or_else(|| refuse(wrong_key))?.0;
-    if named.iter().any(|it| *it > newest && !backups.has_key_of(it)) {
-        warn("there is a newer backup, which needs another key");
+    let is_locked = |other: &&Generation| *other > newest && !backups.has_key_of(other);
+    if let Some(locked) = named.iter().copied().rfind(is_locked) {
+        let owner = if locked.cluster == newest.cluster {
+            String::new()
+        } else {
+            format!(
+                "; it belongs to another chat, {}, which may have been founded after the loss",
+                locked.cluster
+            )
+        };
+        warn(&format!("there is a newer backup, which needs another key{owner}"));
     }
     // The log shows if the clock of a generation's machine was ahead.
     let reaches = |ms: u64, (generation, rank): &(&Generation, CopyRank)| {

@@ -8,7 +8,8 @@ use crate::domain::content::operation::Ownership;
 
 const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads there, deletes nothing, and keeps new files on its disks.";
 const ORDERS: &str = "It orders the certificates, so this chat gets no new ones.";
-const HAS_BACKUPS: &str = "Its backups stay beside this chat's, and a restore may ask which chat you mean. A chat from before a restore or a recovery counts as another one.";
+const HAS_BACKUPS: &str =
+    "The backups of both chats are kept, so a restore may ask which chat you mean.";
 const HAS_TAKEN_OVER: &str =
     "It has taken over this chat's backups, so a restore would choose that chat.";
 
@@ -29,14 +30,29 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         operation.other_chats.iter().for_each(|id| add(Some(*id), HAS_BACKUPS));
     }
     let findings = others.into_iter().map(|(id, what)| {
+        let is_ancestor = id.is_some_and(|id| said.iter().any(|status| status.operation.ancestry.ancestor(id).is_some()));
         let id = id.map(|id| format!(" {id}")).unwrap_or_default();
+        let kinship = if is_ancestor { ", its original from before a restore or a recovery" } else { "" };
         let weight = if what.iter().all(|shared| *shared == HAS_BACKUPS) { Weight::Note } else { Weight::Trouble };
         NamedFinding {
             condition: Condition::PlaceShared,
             weight,
-            what: format!("This chat shares its backup location, bucket or domain with another chat{id}. {}", Vec::from_iter(what).join(" ")),
-            remedy: Some(format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}")),
+            what: format!("This chat shares its backup location, bucket or domain with another chat{id}{kinship}. {}", Vec::from_iter(what).join(" ")),
+            remedy: Some(format!("If that chat is gone for good, and this is no trial, take over: roundtable backups take-over{id}")),
         }
     });
     findings.collect()
+}
+
+/// A container whose data volume is lost founds a new chat with a new key, beside the backups of the lost chat.
+pub(super) fn earlier_chat(status: &ClusterStatus) -> Option<NamedFinding> {
+    let operation = &status.operation;
+    let has_only_first_admin = status.limits.get("accounts")?.now <= 1;
+    let is_new = has_only_first_admin && operation.ancestry.is_empty() && operation.sites.is_none();
+    let earlier = operation.chats_with_other_key.first().filter(|_| is_new)?;
+    Some(Condition::PlaceShared.note(
+        format!("This chat is new, but its backup location has backups of an earlier chat, {earlier}, which had another key."),
+        "If this machine has lost that chat's data, stop the server, move its folder away, and restore with the earlier key: \
+         roundtable init --restore PLACE --key-file FILE",
+    ))
 }

@@ -61,6 +61,9 @@ pub(crate) struct Operation {
     /// The other clusters with this key that have backups in the same place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) other_chats: Vec<ClusterId>,
+    /// The other clusters whose backups in the same place all need another key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) chats_with_other_key: Vec<ClusterId>,
     /// The chat that has taken over this chat's backups.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replaced_by: Option<ClusterId>,

@@ -33,6 +33,7 @@ pub(crate) struct Reports {
     pub(crate) bucket_owner: Option<Ownership>,
     pub(crate) backup: Option<BackupStatus>,
     pub(crate) other_chats: Vec<ClusterId>,
+    pub(crate) chats_with_other_key: Vec<ClusterId>,
     pub(crate) replaced_by: Option<ClusterId>,
 }
 
@@ -85,10 +86,17 @@ impl Jobs {
 
     /// The part of STATUS that the workers have reported.
     pub(crate) fn status(&self) -> Operation {
-        let Reports { disk, bucket, bucket_owner, backup, other_chats, replaced_by } =
-            self.reports.clone();
-        let rest = Operation::default();
-        Operation { disk, bucket, backup, bucket_owner, other_chats, replaced_by, ..rest }
+        let reports = self.reports.clone();
+        Operation {
+            disk: reports.disk,
+            bucket: reports.bucket,
+            backup: reports.backup,
+            bucket_owner: reports.bucket_owner,
+            other_chats: reports.other_chats,
+            chats_with_other_key: reports.chats_with_other_key,
+            replaced_by: reports.replaced_by,
+            ..Operation::default()
+        }
     }
 }
 

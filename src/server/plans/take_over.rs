@@ -142,10 +142,7 @@ fn parts_taken(
         chat.is_some_and(|id| ancestry.ancestor(id).is_some() && ancestry.turn_against(id) == 0)
     });
     let parts = [
-        (
-            backups > 0,
-            format!("{}, which this chat deletes later", counted(backups as u64, "backup")),
-        ),
+        (backups > 0, format!("{} (to be deleted on expiry)", counted(backups as u64, "backup"))),
         (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
         (
             has_bucket || waiting.contains_key("files-at"),
@@ -156,7 +153,7 @@ fn parts_taken(
         (waiting.contains_key("push"), "sending push notifications".into()),
         (
             is_unreplaced_ancestor || is_successor(chat, statuses),
-            "the users, because the other chat's servers stop serving when they reach this chat"
+            "serving the users (the other chat's servers stop serving when they reach this chat)"
                 .into(),
         ),
     ];

@@ -70,7 +70,10 @@ impl FileService<'_> {
         let chats = backups.chats()?;
         let (mut others, replaced) = (chats.candidates(&backups), chats.replaced_by(own));
         others.retain(|id| *id != own && !replaced.contains(id));
+        let mut with_other_key = chats.with_other_key(&backups);
+        with_other_key.retain(|id| *id != own && chats.successor(*id).is_none());
         self.shell.update_reports(|reports| {
+            reports.chats_with_other_key = with_other_key;
             (reports.other_chats, reports.replaced_by) = (others, chats.successor(own));
         });
         Ok(())

@@ -101,7 +101,8 @@ pub(in super::super) fn switch(shell: &Arc<Shell>, stores: Stores) -> io::Result
         spawn(shell, "bucket", tend, |it| (it.bucket, it.bucket_owner) = (None, None))?;
         let obey = |files: FileService, kept: &Kept| files.take_orders(kept.backups.as_ref());
         spawn(shell, "orders", obey, |status| {
-            (status.other_chats, status.replaced_by) = Default::default();
+            (status.other_chats, status.chats_with_other_key, status.replaced_by) =
+                Default::default();
         })?;
         let back_up = |files: FileService, kept: &Kept| {
             kept.backups.iter().for_each(|plan| files.back_up_regularly(plan, &kept.data));

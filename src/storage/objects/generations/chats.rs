@@ -72,11 +72,20 @@ impl Chats {
 
     /// The chats that a restore with the key of `backups` could mean.
     pub(crate) fn candidates(&self, backups: &Backups) -> Vec<ClusterId> {
-        let has_key = |id: &ClusterId| self.generations[id].iter().any(|it| backups.has_key_of(it));
-        let all: Vec<_> = self.generations.keys().copied().filter(has_key).collect();
+        let mut all: Vec<_> = self.generations.keys().copied().collect();
+        all.retain(|id| self.is_readable(*id, backups));
         let replaced: Vec<_> = all.iter().flat_map(|id| self.replaced_by(*id)).collect();
         let current: Vec<_> = all.iter().copied().filter(|id| !replaced.contains(id)).collect();
         if current.is_empty() { all } else { current }
+    }
+
+    /// The chats of which the key of `backups` opens no generation.
+    pub(crate) fn with_other_key(&self, backups: &Backups) -> Vec<ClusterId> {
+        self.generations.keys().copied().filter(|id| !self.is_readable(*id, backups)).collect()
+    }
+
+    fn is_readable(&self, chat: ClusterId, backups: &Backups) -> bool {
+        self.generations[&chat].iter().any(|generation| backups.has_key_of(generation))
     }
 }
 
