@@ -1,7 +1,7 @@
 # A demonstration: three servers that find each other by broadcasts on the network of this file, and a client. Teams use team/compose.yaml.
 #
 #   docker compose --file deploy/compose.yaml build
-#   (umask 077; echo "ROUNDTABLE_KEY=$(docker run --rm roundtable key create)" >deploy/.env)      once: the cluster's key
+#   (umask 077; set -C; echo "ROUNDTABLE_KEY=$(docker run --rm roundtable key create)" >deploy/.env)      once: the cluster's key
 #   docker compose --file deploy/compose.yaml up --detach --wait
 #   docker compose --file deploy/compose.yaml run --rm client
 #

@@ -148,6 +148,7 @@ class Team(Case):
         first.follow("Upgrade")
         self.assertIn("messages: 2", first.follow("Try a backup"))
         first.follow("Copy the backups")
+        first.run("mv backups-*.tar backups.tar")
 
         for host in hosts:
             host.run("docker compose down")
@@ -180,6 +181,30 @@ class Team(Case):
         newcomer.close()
         first.follow("Restore from the backups")
         self.assertEqual(first.texts(), said)
+
+    def test_the_only_machine_loses_its_data_volume(self):
+        host = self.host("host1")
+        page = self.log_in(host.start(), self.authority_of(host), {"localhost": host})
+        page.say("before the loss")
+        page.close()
+        for heading in ("Try a backup", "Keep the key", "Copy the backups"):
+            host.follow(heading)
+        copies = host.run("sha256sum cluster.key backups-*.tar")
+        host.run(f"docker compose down && docker volume rm {host.folder.name}_data")
+        host.run(documented("Copy the backups"), check=False)
+        host.follow("Start the chat")
+        until("the log warns", lambda: re.search(r"(?s)NEW and empty.*The setup is complete", host.run("docker compose logs chat")), PATIENCE)
+        host.run(documented("Keep the key"), check=False)
+        self.assertEqual(host.run("sha256sum cluster.key backups-*.tar"), copies)
+
+        host.follow("Upgrade")
+        until("explain names the lost chat", lambda: "backups of an earlier chat" in host.operate("explain"), PATIENCE)
+        host.operate("backups now")
+        host.run("\n".join(documented("Join with a machine that has data").splitlines()[:2]))
+        restored = host.run(documented("Restore from the backups").split("\n", 1)[1])
+        self.assertIn("may have been founded after the loss", restored)
+        self.assertIn("its original from before a restore", restored)
+        self.assertEqual(host.texts(), ["before the loss"])
 
     def pebble(self):
         """Starts a certificate authority at https://pebble:14000. Returns the folder with its files, and its root certificate."""

@@ -59,7 +59,7 @@ class Chat(unittest.TestCase):
         self.addCleanup(self.show_pods_unless_judged)
         self.is_judged = False
         node.write("k8s.yaml", re.sub(r"image: roundtable\b", f"image: {node.FIRST_IMAGE}", manifest))
-        shell(documented("Install in Kubernetes").replace("docker run --rm roundtable", KEY_MAKER))
+        shell("rm -f cluster.key\n" + documented("Install in Kubernetes").replace("docker run --rm roundtable", KEY_MAKER))
 
     def show_pods_unless_judged(self):
         if not self.is_judged:
