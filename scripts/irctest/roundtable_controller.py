@@ -4,6 +4,8 @@
     PYTHONPATH=.../scripts/irctest ROUNDTABLE_BIN=.../target/release/roundtable pytest -n 6 --controller roundtable_controller \
         -m "not implementation-specific and not deprecated and not strict and not services" irctest/server_tests
 
+For the tests of accounts, write "and services" in place of "and not services".
+
 With ROUNDTABLE_SERVERS=3 each test gets a cluster of three, and each of its connections another server.
 """
 import json, os, pathlib, socket, subprocess, sys

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.harness.servers import ENV
+from tests.harness.servers import ENV, until
 
 PATIENCE = 300
 ADDRESS, PODS, SERVICES = "10.213.0.1", "10.214.0.0/24", "10.215.0.0/24"
@@ -171,7 +171,10 @@ def cut_off(*pods):
     containers = [get(f"pod/{pod}")["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://") for pod in pods]
     shell("kubectl cordon node")
     shell("".join(f"ctr --namespace k8s.io tasks kill --all --signal STOP {container}\n" for container in containers))
-    shell(f"kubectl delete pod --now {' '.join(pods)}")
+    # kubectl can wait forever for the deletion of a pod whose name a new pod has taken at once.
+    old = {get(f"pod/{pod}")["metadata"]["uid"] for pod in pods}
+    shell(f"kubectl delete pod --now --wait=false {' '.join(pods)}")
+    until("the pods are gone", lambda: old.isdisjoint(pod["metadata"]["uid"] for pod in get("pods")["items"]), PATIENCE)
 
 
 def resume():
