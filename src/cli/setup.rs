@@ -325,6 +325,12 @@ fn start(install: &Installation, key: &Key) -> Result<Servers, StartError> {
     Ok(own)
 }
 
+/// Ends a wait for a server whose chat was recovered elsewhere.
+fn must_be_current(status: &ClusterStatus) -> Result<(), QueryError> {
+    let successor = status.operation.successor.as_ref();
+    successor.map_or(Ok(()), |successor| Err(refused("SUPERSEDED", &successor.reason())))
+}
+
 /// Waits until the server takes clients.
 fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
     patiently(|| {
@@ -334,9 +340,7 @@ fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
         {
             return Err(refused("REMOVED", reason));
         }
-        if let Some(successor) = &status.operation.successor {
-            return Err(refused("SUPERSEDED", &successor.reason()));
-        }
+        must_be_current(&status)?;
         match &status.not_ready {
             Some(reason) => Err(not_yet(format!("the server takes no clients: {reason}"))),
             None => Ok(status),

@@ -93,29 +93,36 @@ class CommandLine(MachineCase):
         self.supervise(old, "join token is NOT used", join_token=tokens_in(recovered)[0], **backups)
 
     def test_founders_need_no_token_and_recover_beside_run(self):
+        self.lose_all_founders_but(lambda machines: "n3")
+
+    def test_a_founder_that_followed_a_leader_without_majority_joins_the_recovered_chat(self):
+        self.lose_all_founders_but(lambda machines: json.loads(machines[0].operate("status", "--format", "json").stdout)["leader"])
+
+    def lose_all_founders_but(self, choose_survivor):
         machines, key = self.machines(3), self.folder() / "key"
         run("key", "create", key)
         settings = {"founders": ",".join(machine.address for machine in machines), "key_file": str(key)}
-        supervisors = [self.supervise(machine, "Waiting for the other founders", **settings)[0] for machine in machines]
-        *lost, survivor = machines
+        supervisors = {machine: self.supervise(machine, "Waiting for the other founders", **settings)[0] for machine in machines}
 
         def is_complete():
             return all((machine.folder / "run-flags.json").exists() for machine in machines)
 
         until("all are set up", is_complete, 3 * DEADLINE)
+        name = until("the survivor is chosen", lambda: choose_survivor(machines))
+        *lost, survivor = sorted(machines, key=lambda machine: machine.name == name)
         bot = Bot(survivor, "bot")
         bot.post(survivor, "lobby", "kept")
-        for machine, supervisor in zip(lost, supervisors, strict=False):
-            self.stop(supervisor)
+        for machine in lost:
+            self.stop(supervisors[machine])
             shutil.rmtree(machine.folder)
         for machine in lost:
             self.supervise(machine, "Waiting for the other founders", **settings)
-        until("explain knows of the disks", lambda: "only n3 still has the log" in survivor.operate("explain").stdout)
+        until("explain knows of the disks", lambda: f"only {name} still has the log" in survivor.operate("explain").stdout)
         self.assertIn("joins by itself", run("recover", "--dir", survivor.folder, "--yes").stdout)
         survivor.operate("status", "--check", "alive")
         until("all have joined", lambda: is_complete() and survivor.operate("explain", "--check", code=None).returncode == 0, 3 * DEADLINE)
         self.assertEqual(bot.texts(lost[0], "lobby"), ["kept"])
-        self.assertIsNone(supervisors[2].poll())
+        self.assertIsNone(supervisors[survivor].poll())
 
     def test_recover_works_while_run_waits_for_a_chat(self):
         (machine,) = self.machines(1)

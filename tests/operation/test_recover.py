@@ -5,6 +5,7 @@ import json
 import shutil
 import subprocess
 import tempfile
+from unittest import mock
 
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
@@ -84,6 +85,26 @@ class Recover(MachineCase):
         first.back_up()
         until("all is well", lambda: first.operate("explain", "--check", code=None).returncode == 0)
         self.assertEqual(len(bot.texts(first, "lobby")), 3)
+
+    def test_an_empty_server_joins_the_recovered_chat_although_an_old_server_dials_it_first(self):
+        old, emptied, survivor = self.found(self.machines(3))
+        old.close()
+        emptied.close()
+        recover(survivor, "--yes")
+        new_id = id_of(survivor)
+        # Founders name each other as peers.
+        old.edit(peers=f"{emptied.address},{survivor.address}")
+        old.boot()
+        until("the old server has stopped serving", lambda: successor_of(old) == new_id)
+        survivor.close()
+        shutil.rmtree(emptied.data)
+        emptied.edit(peers=f"{old.address},{survivor.address}")
+        with mock.patch.dict(ENV, RUST_LOG="debug"):
+            emptied.boot()
+        log = emptied.folder / "server.log"
+        until("the empty server has turned the old one away", lambda: "does not know its cluster yet" in log.read_text())
+        survivor.boot()
+        self.assertEqual(until("the empty server knows a chat", lambda: status_of(emptied).get("cluster_id")), new_id)
 
     def test_old_machines_stop_send_their_clients_on_and_serve_again_after_an_undo(self):
         *old, survivor = self.found(self.machines(3))

@@ -7,6 +7,7 @@ use super::{
     InitArgs, Installation, LOOK, changes, copies, invite_admin, loan, places, recover, service,
     settle, start, trust, voters,
 };
+use crate::cli::complain;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
 use crate::config::key_file::given_key;
@@ -14,6 +15,8 @@ use crate::config::listed_addresses;
 use crate::domain::Key;
 use crate::domain::input::address::SERVER_PORT;
 use crate::error::StartError;
+
+const WAITING: &str = "Waiting for the other founders, or for a chat with a majority.";
 
 /// Returns when this machine votes. The first of the `founders` then invites the first admin.
 ///
@@ -41,9 +44,7 @@ pub(super) fn set_up(
         install.set("bootstrap-expect", &founders.len().to_string());
         install.check()?;
     }
-    let own = await_chat(&install, &key)?;
-    voters::become_voter(&own, &install.id()?)?;
-    settle(&mut install, &key, &own)?;
+    let own = await_vote(&mut install, &key)?;
     if install.get("advertise").as_ref() != founders.first() {
         return Ok(());
     }
@@ -56,13 +57,22 @@ pub(super) fn set_up(
     })
 }
 
-/// Starts the server, and waits until it takes clients. That has no deadline, because the chat may need a recovery first.
-fn await_chat(install: &Installation, key: &Key) -> Result<Servers, StartError> {
-    say!("Waiting for the other founders, or for a chat with a majority.");
+/// Starts the server, and waits until it votes. That has no deadline, because the chat may need a recovery first.
+///
+/// A server that takes clients may still need that recovery: its leader may not have noticed yet that the majority is lost.
+fn await_vote(install: &mut Installation, key: &Key) -> Result<Servers, StartError> {
+    say!("{WAITING}");
     while !loan::is_wanted() {
         let own = start(install, key)?;
         match own.status() {
-            Ok(status) if status.not_ready.is_none() => return Ok(own),
+            Ok(status) if status.not_ready.is_none() => {
+                let voted = voters::become_voter(&own, &install.id()?);
+                match voted.and_then(|()| settle(install, key, &own)) {
+                    Ok(()) => return Ok(own),
+                    Err(error) => complain(&error),
+                }
+                say!("{WAITING}");
+            }
             Ok(status) if status.operation.successor.is_some() => {
                 say!(
                     "The chat was recovered before this server had joined it. Its data folder is set aside, and it starts again."
@@ -70,8 +80,9 @@ fn await_chat(install: &Installation, key: &Key) -> Result<Servers, StartError> 
                 service::stop(install)?;
                 recover::rename(&install.data(), &copies::name_for_kept(install))?;
             }
-            _ => std::thread::sleep(LOOK),
+            _ => {}
         }
+        std::thread::sleep(LOOK);
     }
     Err(StartError::Other("roundtable recover has interrupted the setup".into()))
 }

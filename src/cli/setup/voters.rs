@@ -2,12 +2,12 @@
 
 use std::time::Instant;
 
-use super::{LOOK, PATIENCE, not_yet, patiently};
+use super::{LOOK, PATIENCE, must_be_current, not_yet, patiently};
 use crate::cli::complain;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
 use crate::client::explain::risks::TWO_VOTERS;
-use crate::client::{Operator, QueryError};
+use crate::client::{Operator, QueryError, fetch_status};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
@@ -68,6 +68,7 @@ pub(super) fn become_voter(servers: &Servers, id: &NodeId) -> Result<(), StartEr
     let mut told = Instant::now();
     loop {
         let (votes, behind) = patiently(|| {
+            must_be_current(&servers.ask(|address, tls| fetch_status(address, "", tls))?)?;
             let list = ask(servers, &MemberContent::List)?;
             let Some(member) = list.get(id).filter(|it| it.connected && list.leader.is_some())
             else {

@@ -46,6 +46,16 @@ impl Core {
         Some(RefusedRequest { site_url, ..error.because(Cause::Superseded) })
     }
 
+    /// Whether a new server would join a chat that has a successor. Either this server or the sender of `hello` may be the new one.
+    pub(crate) fn would_join_old_chat(&self, hello: &Hello, msg: &Message) -> bool {
+        let is_sender_old = || {
+            let told = msg.content.parse().ok().and_then(|told: Introduced| told.introduction);
+            told.is_some_and(|told| told.lineage.successor().is_some())
+        };
+        (hello.cluster_id.is_none() && self.successor().is_some())
+            || (self.waits_for_peers() && is_sender_old())
+    }
+
     pub(super) fn introduced(&self) -> Introduced {
         let introduction = (!self.cluster.lineage.is_empty()).then(|| Introduction {
             lineage: self.cluster.lineage.clone(),

@@ -27,8 +27,7 @@ impl ServerNode {
             self.core.met_oneself(conn, dialled, &hello, step);
             return Ok(());
         }
-        // A new server must not join a chat that has a successor.
-        let would_join_old_chat = hello.cluster_id.is_none() && self.core.successor().is_some();
+        let would_join_old_chat = self.core.would_join_old_chat(&hello, msg);
         if would_join_old_chat || self.core.is_too_early(&hello, dialled.as_deref()) {
             self.core.close(conn, "one of the two servers does not know its cluster yet", step);
             return Ok(());
