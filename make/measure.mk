@@ -4,7 +4,7 @@
 WORKLOADS =
 # Another build of roundtable, with which `make pages` compares.
 OLD =
-# Published figures come from the profile of the packages. PROFILE=release builds sooner.
+# The profile of the packages. PROFILE=release builds sooner, and gives the figures of docs/reference/performance.md.
 PROFILE = dist
 MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
 
@@ -28,7 +28,7 @@ allocator-bench: ## compare the memory for 8,000 people with the package's alloc
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
 	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 
-history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
+history: ## measure raft with 1 and 10 million messages, for some twenty minutes: memory, start, disk, search and catch-up
 	@MALLOC_ARENA_MAX=2 $(MEASURE) -- bench history $(OPTIONS)
 
 scale: ## traffic of an idle cluster, by the number of servers
