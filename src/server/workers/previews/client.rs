@@ -43,7 +43,8 @@ impl PageClient {
 
     /// `None` if `url` is not allowed, or gives no usable answer within `time`.
     pub(super) fn get(&self, url: &Url, wanted: Wanted, time: Duration) -> Option<Answer> {
-        if !self.is_for_tests && !has_port_of_web(url) {
+        let is_allowed = if self.is_for_tests { needs_no_dns(url) } else { has_port_of_web(url) };
+        if !is_allowed {
             return None;
         }
         let request = self.agent.get(url.as_str()).header("Accept", wanted.media_types());
@@ -74,9 +75,20 @@ fn has_port_of_web(url: &Url) -> bool {
     matches!(url.port_or_known_default(), Some(80 | 443))
 }
 
+/// In a test, even the question to a name server must not leave the machine.
+fn needs_no_dns(url: &Url) -> bool {
+    matches!(url.domain(), None | Some("localhost"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_test_asks_no_name_server() {
+        let urls = ["http://127.0.0.1:8000", "http://localhost:8000", "https://a.example"];
+        assert_eq!(urls.map(|url| needs_no_dns(&url.parse().unwrap())), [true, true, false]);
+    }
 
     #[test]
     fn only_the_ports_of_the_web_are_allowed() {
