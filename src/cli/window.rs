@@ -388,7 +388,7 @@ impl Window {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::Rename;
+    use crate::domain::content::{ListedRoom, Rename, RoomList};
 
     const MINUTE_MS: u64 = 60_000;
     const NOON_MS: u64 = 20_000 * 24 * 60 * MINUTE_MS + 12 * 60 * MINUTE_MS;
@@ -426,6 +426,23 @@ mod tests {
         assert!(text.contains("one\n") && text.ends_with("two\n"), "{text}");
         assert_eq!(window.open("lobby"), (false, String::new()));
         assert_eq!(window.open("new"), (true, String::new()));
+    }
+
+    #[test]
+    fn a_new_room_that_is_listed_before_it_is_opened_is_not_joined_in_the_background() {
+        let mut window = window();
+        let listed =
+            |id: &str| ListedRoom { room_id: id.into(), followed: true, ..ListedRoom::default() };
+        window.awaited.is_creating = true;
+        window.on_rooms(Some(RoomList { rooms: vec![listed("new"), listed("other")], next: None }));
+        assert!(window.take_errands().is_empty());
+        window.take_background("new");
+        window.awaited.is_creating = false;
+        let joined = window.take_errands().into_iter().filter_map(|errand| match errand {
+            Errand::Join(room, _) => Some(room),
+            _ => None,
+        });
+        assert_eq!(joined.collect::<Vec<_>>(), ["other"]);
     }
 
     #[test]

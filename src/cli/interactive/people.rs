@@ -80,16 +80,14 @@ impl TerminalClient {
             return Err("a group needs two others; use /group NAME NAME, or /msg NAME".into());
         }
         let request = Message::of(Kind::Create, "").in_room(room.as_deref().unwrap_or(""));
-        self.window.lock().awaited.is_creating = true;
-        let sent = self.request(request.with_content(&Create { members }));
-        let mut window = self.window.lock();
-        let waits = |window: &mut Window| sent.is_ok() && window.awaited.created.is_none();
-        self.changed.wait_while_for(&mut window, waits, CREATE_LIMIT);
-        window.awaited.is_creating = false;
-        let created = window.awaited.created.take();
-        drop(window);
-        sent?;
-        self.enter(&created.ok_or("no answer yet; /rooms shows the room once it exists")??, None);
-        Ok(())
+        let create = || {
+            self.request(request.with_content(&Create { members }))?;
+            let mut window = self.window.lock();
+            let waits = |window: &mut Window| window.awaited.created.is_none();
+            self.changed.wait_while_for(&mut window, waits, CREATE_LIMIT);
+            let created = window.awaited.created.take();
+            created.ok_or("no answer yet; /rooms shows the room once it exists")?
+        };
+        self.enter_new_room(create).map(drop)
     }
 }

@@ -70,30 +70,44 @@ impl TerminalClient {
                 );
             }
         }
-        let request = Message::of(Kind::Room, "").with_content(&change);
         if what == "new" {
-            self.enter(&self.await_answer(request)?.map_err(refusal)?.room_id, None);
-            return Ok(());
+            return self.make_room(&change).map(drop);
         }
         let room = self.here()?;
         if change.leave {
             self.window.lock().leave(&room);
             self.run_errands();
         }
-        self.request(request.in_room(room))
+        self.request(Message::of(Kind::Room, "").in_room(room).with_content(&change))
     }
 
     /// Makes a private room with `title`, opens it, and invites `members`.
     pub(super) fn make_private_room(&self, title: &str, members: Vec<Name>) -> Result<(), String> {
         let change =
             RoomChange { title: Some(title.into()), private: Some(true), ..RoomChange::default() };
-        let made = self.await_answer(Message::of(Kind::Room, "").with_content(&change))?;
-        let room = made.map_err(refusal)?.room_id;
-        self.enter(&room, None);
+        let room = self.make_room(&change)?;
         members.into_iter().try_for_each(|user| {
             let invite = Invite { user, remove: false };
             self.request(Message::of(Kind::Invite, "").in_room(&room).with_content(&invite))
         })
+    }
+
+    /// Makes a room, opens it, and returns its id.
+    fn make_room(&self, change: &RoomChange) -> Result<String, String> {
+        let request = Message::of(Kind::Room, "").with_content(change);
+        self.enter_new_room(|| Ok(self.await_answer(request)?.map_err(refusal)?.room_id))
+    }
+
+    /// Opens the room whose id `create` returns. The window's errands wait meanwhile.
+    pub(super) fn enter_new_room(
+        &self,
+        create: impl FnOnce() -> Result<String, String>,
+    ) -> Result<String, String> {
+        self.window.lock().awaited.is_creating = true;
+        let room = create().inspect(|room| self.enter(room, None));
+        let awaited = &mut self.window.lock().awaited;
+        (awaited.is_creating, awaited.created) = (false, None);
+        room
     }
 
     fn await_answer(&self, request: Message) -> Result<Reply<Message>, String> {

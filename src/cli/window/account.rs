@@ -285,6 +285,7 @@ impl Window {
     /// If `room` was joined in the background: how many of its messages to load, instead of those that have arrived since.
     pub(in crate::cli) fn take_background(&mut self, room: &str) -> Option<u32> {
         self.account.background.take(room)?;
+        self.errands.retain(|errand| !matches!(errand, Errand::Join(queued, _) if queued == room));
         let arrived = self.unread.remove(room).map_or(0, |unread| unread.len() as u64);
         let listed = self.account.room(room).map_or(0, |it| it.unread.saturating_add(replies(it)));
         Some(listed.saturating_add(arrived).min(UNREAD_MAX as u64) as u32)

@@ -20,9 +20,9 @@ pub(in crate::cli) struct Awaited {
     pub(in crate::cli) sent: Option<String>,
     /// The id of the last message that was acknowledged or refused.
     settled: Option<String>,
-    /// Whether a command waits for the answer to its CREATE.
+    /// Whether a command makes a room, and has not opened the room yet.
     pub(in crate::cli) is_creating: bool,
-    /// That answer: the room, or the reason of a refusal.
+    /// The answer to its CREATE: the room, or the reason of a refusal.
     pub(in crate::cli) created: Option<Result<String, String>>,
     /// The answer to the last UPLOAD or DOWNLOAD.
     pub(in crate::cli) path: Option<Result<FilePath, String>>,
@@ -72,6 +72,10 @@ impl Window {
 
     /// What the client has to do now.
     pub(in crate::cli) fn take_errands(&mut self) -> Vec<Errand> {
+        // The list of rooms may name the new room first. A join in the background would hide "you joined".
+        if self.awaited.is_creating {
+            return Vec::new();
+        }
         if self.has_notices() {
             let due = [self.people.requests(), self.account.requests()];
             due.into_iter().flatten().for_each(|request| self.ask(request));
