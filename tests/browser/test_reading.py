@@ -1,12 +1,10 @@
 """The page marks as read only what it has shown."""
 
-import time
-
 from tests.browser.test_catching_up import expect_list, post
 from tests.browser.test_parts import agree
 from tests.browser.test_search import say_all
 from tests.harness.browser import ENTER, ESCAPE, PASSWORD, Case
-from tests.harness.servers import Client, until
+from tests.harness.servers import Client
 
 REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
 # Holds back the page's requests that contain `arguments[0]`, until `release()`.
@@ -98,12 +96,8 @@ class Reading(TwoRooms):
         expect_list(page, *texts[41:])
 
     def post_parcels(self):
-        """Messages of one millisecond are marked together, so the 25th ends its millisecond."""
         for number in range(1, 61):
             post(self.bob, "plans", f"parcel {number}")
-            if number == 25:
-                posted = time.time()
-                until("the clock has moved on", lambda posted=posted: time.time() > posted + 0.002)
 
     def read_through(self, text, scroller="#scroller"):
         self.page.wait_for(f"{scroller} .body", text)
