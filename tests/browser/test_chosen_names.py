@@ -254,6 +254,16 @@ class ChosenNames(Case):
         self.arrives("你好@kim-b請看")
 
     @unittest.skipUnless(IS_CHROMIUM, "needs DevTools")
+    def test_a_composition_before_the_selection_event_spares_a_name(self):
+        page = self.page
+        self.choose("@Ki", "kim-b")
+        page.js("addEventListener('selectionchange', (event) => event.stopPropagation(), true)")
+        page.press(LEFT * 2)
+        page.devtools("Input.imeSetComposition", text="ni", selectionStart=2, selectionEnd=2)
+        page.devtools("Input.insertText", text="你好")
+        self.expect_field(f"你好{KIM} ", KIM)
+
+    @unittest.skipUnless(IS_CHROMIUM, "needs DevTools")
     def test_the_highlights_lie_on_the_names(self):
         page = self.page
         self.choose("مرحبا @Jü", "jg")

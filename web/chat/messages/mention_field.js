@@ -103,6 +103,8 @@ export class MentionField {
       addEventListener("mouseup", release, { once: true });
     });
     field.addEventListener("compositionstart", () => {
+      // "selectionchange" comes later than the move of the caret, so the caret may still be in a mention.
+      snap();
       this.#isBusy = true;
     });
     for (const type of ["compositionend", "dragend", "contextmenu"]) field.addEventListener(type, release);
