@@ -111,7 +111,7 @@ class Outages:
         words, *later = (command.replace("PLACE", str(site.place)).split() for command in COMMAND.findall(remedy))
 
         def attempt(*more):
-            return run(*words, *more, "--dir", site.machines[0].folder, code=None) if words == ["recover"] else site.operate(*words, *more, code=None)
+            return run(*words, *more, "--dir", site.machines[0].folder, code=None) if words[0] == "recover" else site.operate(*words, *more, code=None)
 
         done = attempt()
         if done.returncode != 0 and "--yes" in done.stderr:

@@ -197,6 +197,28 @@ class Recover(MachineCase):
         # The backup has brought the flag of its machine.
         survivor.back_up()
 
+    def test_the_remedy_for_a_trial_without_a_majority_names_both_chats(self):
+        (original, trial, lost), place = self.machines(3), self.folder()
+        self.found([original], "--backup-to", place)
+        bot = Bot(original, "bot")
+        bot.post(original, "lobby", "shared")
+        original.back_up()
+        trial.set_up("init", "--restore", place, "--key-file", original.key)
+        bot.post(original, "lobby", "only in the original")
+        original.back_up()
+        original_id, trial_id = id_of(original), id_of(trial)
+        original.close()
+        trial.operate("settings", "set", "backup-to", place)
+        lost.set_up("join", tokens_in(trial.operate("invite", "--server"))[0])
+        bot.post(trial, "lobby", "only in the trial")
+        lost.wipe()
+        until("explain names the trial", lambda: f"recover --chat {trial_id}" in " ".join(trial.operate("explain", code=None).stdout.split()))
+        self.assertIn(f"use --chat {original_id}", " ".join(trial.operate("explain", code=None).stdout.split()))
+        self.assertIn("have diverged", recover(trial, "--yes", code=1).stderr)
+        self.assertRegex(recover(trial, "--dry-run", "--chat", original_id).stdout, rf"{original_id} .*will be used")
+        recover(trial, "--yes", "--chat", trial_id)
+        self.assertEqual(bot.texts(trial, "lobby"), ["shared", "only in the trial"])
+
     def test_the_recorded_ancestry_of_version_0_8_is_read(self):
         """The sample has the folder of an old server that has met its successor, and the backups of both chats."""
         sample = self.folder()

@@ -199,33 +199,38 @@ fn most_have_lost_their_logs(
     );
     let able: Vec<&ClusterStatus> =
         said.iter().filter(|status| with_log.contains(&&status.node)).copied().collect();
-    let recover = best(&able).map(|(node, cluster_id)| {
-        format!(
-            "If the others have older folders or backups, put these back. Otherwise {}",
-            how_to_recover(node, *cluster_id)
-        )
+    let recover = how_to_recover(&able).map(|steps| {
+        format!("If the others have older folders or backups, put these back. Otherwise {steps}")
     });
     Condition::NoMajority
         .trouble(what, recover.unwrap_or_else(|| format!("Start the servers that have the log, or put the data folders back. {RECOVER_FROM_BACKUPS}")))
 }
 
-/// Continues a sentence. `node` has the best log of the lost cluster `cluster_id`.
-fn how_to_recover(node: &NodeId, cluster_id: ClusterId) -> String {
-    format!(
-        "stop all servers but {node}, and run on its machine: roundtable recover (add the --dir of init or join, if there was one). \
-         If you start {node} by hand, restart it with the same flags as: roundtable server --recover {cluster_id}"
-    )
+/// Continues a sentence. `None` if no server has a log of the lost cluster.
+fn how_to_recover(said: &[&ClusterStatus]) -> Option<String> {
+    let best = best(said)?;
+    let (node, cluster_id) = (&best.node, best.cluster_id?);
+    // A trial may lack what its original has backed up since. `recover` then stops, unless the operator has chosen a chat.
+    let (choice, warning) = best.operation.ancestry.trial_of().map_or_else(Default::default, |original| {
+        let warning = format!(
+            "That command keeps this trial, without the later changes of the chat {original}. To get that chat back instead, use --chat {original}. "
+        );
+        (format!(" --chat {cluster_id}"), warning)
+    });
+    Some(format!(
+        "stop all servers but {node}, and run on its machine: roundtable recover{choice} (add the --dir of init or join, if there was one). \
+         {warning}If you start {node} by hand, restart it with the same flags as: roundtable server --recover {cluster_id}"
+    ))
 }
 
-/// The server with the best log, and the id of its cluster. Raft, section 5.4.1: a leader without a majority can have many
+/// The server with the best log. Raft, section 5.4.1: a leader without a majority can have many
 /// entries that were never committed.
-fn best<'a>(said: &[&'a ClusterStatus]) -> Option<(&'a NodeId, &'a ClusterId)> {
+fn best<'a>(said: &[&'a ClusterStatus]) -> Option<&'a ClusterStatus> {
     let log_end = |order: &OrderStatus| (order.last_term, order.last);
     let with_log = said.iter().filter(|status| {
         status.order.as_ref().is_none_or(|order| !order.wiped.contains(&status.node))
     });
-    let best = with_log.max_by_key(|status| status.order.as_ref().map(log_end))?;
-    Some((&best.node, best.cluster_id.as_ref()?))
+    with_log.max_by_key(|status| status.order.as_ref().map(log_end)).copied()
 }
 
 fn nobody_writes(
@@ -253,11 +258,8 @@ fn nobody_writes(
             names(missing.iter().copied())
         ),
     };
-    if let Some((node, cluster_id)) = best(said) {
-        remedy = format!(
-            "{remedy} If their disks are lost for good, {}",
-            how_to_recover(node, *cluster_id)
-        );
+    if let Some(steps) = how_to_recover(said) {
+        remedy = format!("{remedy} If their disks are lost for good, {steps}");
     } else {
         remedy = format!("{remedy} {RECOVER_FROM_BACKUPS}");
     }
