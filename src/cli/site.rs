@@ -3,6 +3,8 @@
 pub(super) mod moves;
 mod resuming;
 
+use std::time::{Duration, Instant};
+
 use clap::{Args, Subcommand};
 
 use super::Outcome;
@@ -17,6 +19,7 @@ use crate::server::chat_state::sites::directory::Class;
 
 use crate::config::options::choice;
 use crate::domain::Address;
+use crate::domain::content::sites::{SitesStatus, Standing};
 use crate::domain::ids::Name;
 use crate::domain::input::address::{SERVER_PORT, TypedAddress};
 use crate::domain::input::name;
@@ -139,6 +142,7 @@ pub(super) fn link(
     (first, first_name): (&Servers, &Name),
 ) -> Result<(), QueryError> {
     let site = order(own, &Order::Introduce { name: name.clone() })?.own;
+    await_comparison(first)?;
     let records =
         order(first, &Order::Admit { name: name.clone(), site, first: first_name.clone() })?
             .records;
@@ -148,6 +152,17 @@ pub(super) fn link(
     );
     if super::backups::begin_backup(first) {
         say!("The first site makes a backup now, so that its newest one has the link.");
+    }
+    Ok(())
+}
+
+/// Waits for some time while the `first` site compares its rooms with their mirrors, as after `site resume`. It admits no site until then.
+fn await_comparison(first: &Servers) -> Result<(), QueryError> {
+    const WAIT_MAX: Duration = Duration::from_secs(30);
+    let deadline = Instant::now() + WAIT_MAX;
+    let compares = |status: SitesStatus| status.standing == Standing::CatchingUp;
+    while order(first, &Order::List)?.status.is_some_and(compares) && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(200));
     }
     Ok(())
 }

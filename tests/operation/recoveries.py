@@ -180,9 +180,13 @@ class Recoveries:
         return self.choose(machine, self.copies.list_backups(), words, lambda *words: machine.set_up(*words, code=None))
 
     def go_on(self, chat):
-        """The restored `chat` has taken over."""
+        """The restored `chat` has taken over. If an earlier chat has returned and made backups, the operator gives these up as advised."""
         self.chat = chat
         self.copies.take_over(chat, chat.parent)
+        others = self.status(chat.members[0])["operation"].get("other_chats", [])
+        for earlier in sorted(old.id for old in chat.replaced if old.id in others and old is not chat.parent):
+            require(f"backups take-over {earlier}" in chat.members[0].operate("explain").stdout, "explain omits the backups of an earlier chat")
+            self.operate(chat.members[0], "backups", "take-over", earlier)
         if self.place:
             until("the restored chat makes a backup", lambda: any(copy.chat is chat for copy in self.copies.list_backups()))
         self.use(chat, chat.members)

@@ -197,6 +197,24 @@ class Recover(MachineCase):
         # The backup has brought the flag of its machine.
         survivor.back_up()
 
+    def test_a_kept_folder_does_not_hide_that_two_chats_have_diverged(self):
+        (old, survivor), place = self.machines(2), self.folder()
+        self.found([old], "--backup-to", place)
+        bot, old_id = Bot(old, "bot"), id_of(old)
+        old.back_up()
+        old.close()
+        survivor.set_up("init", "--restore", place, "--key-file", old.key)
+        survivor.operate("backups", "take-over", old_id, "--yes")
+        bot.post(survivor, "lobby", "only in the successor")
+        survivor.back_up()
+        survivor.close()
+        old.set_up("init")
+        bot.post(old, "lobby", "only in the old chat")
+        old.back_up()
+        old.close()
+        old.data.rename(old.folder / "data.before-recovery-2027-01-01T00-00-00Z")
+        self.assertIn("have diverged", recover(old, "--yes", code=1).stderr)
+
     def test_the_remedy_for_a_trial_without_a_majority_names_both_chats(self):
         (original, trial, lost), place = self.machines(3), self.folder()
         self.found([original], "--backup-to", place)

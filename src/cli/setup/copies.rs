@@ -247,7 +247,7 @@ impl Search<'_> {
     fn choose(&self, mut copies: Vec<ChatCopy>, named: &[PathBuf]) -> Result<ChatCopy, StartError> {
         // Of equal copies, `latest` takes the first.
         copies.sort_by_key(|copy| !named.contains(&copy.path));
-        let mut found = latest(&copies.iter().map(|copy| &copy.rank).collect::<Vec<_>>());
+        let mut found = latest_of(&copies);
         let chats: BTreeSet<ClusterId> = found.iter().map(|at| copies[*at].rank.cluster).collect();
         let mut of_operator = found.clone();
         of_operator.retain(|at| named.contains(&copies[*at].path));
@@ -309,6 +309,18 @@ impl Search<'_> {
             .map_err(|problem| StartError::Other(format!("nothing was changed: {problem}")))?;
         Ok(copies.swap_remove(chosen))
     }
+}
+
+/// The positions of the latest `copies`. A copy that was given up settles no divergence between the others, even if it contains one of them.
+fn latest_of(copies: &[ChatCopy]) -> Vec<usize> {
+    let latest_among = |positions: Vec<usize>| -> Vec<usize> {
+        let ranks: Vec<_> = positions.iter().map(|at| &copies[*at].rank).collect();
+        latest(&ranks).into_iter().map(|at| positions[at]).collect()
+    };
+    let is_wanted = |at: &usize| !copies[*at].rank.is_given_up;
+    let found = latest_among((0..copies.len()).collect());
+    let wanted = latest_among((0..copies.len()).filter(is_wanted).collect());
+    if found.iter().all(is_wanted) && wanted.len() > found.len() { wanted } else { found }
 }
 
 fn usable<T>(read: Result<T, StartError>) -> Option<T> {
