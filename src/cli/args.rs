@@ -96,6 +96,9 @@ pub(crate) enum Command {
     Audit(super::audit::AuditArgs),
     /// Confirm that the chat's time is right after a jump of the clock
     ConfirmTime(super::confirm_time::ConfirmTimeArgs),
+    /// End the trial of a new version
+    #[command(subcommand)]
+    Upgrade(super::upgrade::UpgradeCommand),
     /// Print the command that connects a terminal client, or with --server one that adds a machine
     #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]

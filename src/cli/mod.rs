@@ -17,6 +17,7 @@ pub mod output;
 
 pub mod member;
 
+mod upgrade;
 pub mod user;
 
 pub mod lines;
@@ -258,6 +259,7 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::Explain { args, check } => explain::report(&args, check),
         Command::Audit(args) => audit::run(&args),
         Command::ConfirmTime(args) => confirm_time::run(&args),
+        Command::Upgrade(command) => upgrade::run(&command),
         #[cfg(feature = "sites")]
         Command::Site(args) => site::run(&args),
         #[cfg(feature = "sites")]

@@ -7,6 +7,7 @@ use super::args::{Check, Format, StatusArgs};
 use super::connect::{NO_ROOM, Servers, warn_if_older};
 use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
+use crate::client::explain::upgrade;
 use crate::client::{QueryError, fetch_status, fetch_status_of_room};
 pub use crate::compat::status::table;
 use crate::domain::content::operation::Operation;
@@ -98,6 +99,7 @@ pub(crate) fn status_table(status: &ClusterStatus) -> String {
         ("design", Some(status.design.clone())),
         ("cluster", Some(status.cluster.to_string())),
         ("version", version(&status.operation)),
+        ("upgrade", status.operation.upgrade.as_deref().map(upgrade::describe)),
         ("ring", Some(ring(&status.ring))),
         ("applied", storage.map(|storage| storage.applied.to_string())),
         ("head", storage.and_then(|storage| storage.head).map(String::from)),
@@ -144,7 +146,7 @@ fn version(operation: &Operation) -> Option<String> {
 /// This site, and its links to the others.
 pub(super) fn sites_table(sites: &SitesStatus) -> String {
     let mut rows = vec![["SITE", "LINK", "LAG", "TO COPY", "OUTBOX"].map(String::from)];
-    for LinkStatus { site, state, lag_ms, behind, outbox, through } in &sites.links {
+    for LinkStatus { site, state, lag_ms, behind, outbox, through, .. } in &sites.links {
         let state =
             through.as_ref().map_or(state.to_string(), |it| format!("{state} through {it}"));
         let lag = format!("{:.1} s", *lag_ms as f64 / 1000.0);

@@ -34,6 +34,7 @@ pub(crate) mod settings;
 mod sign_on;
 mod sites;
 mod tokens;
+pub(crate) mod upgrade;
 mod verdict;
 
 use condition::Condition;
@@ -99,6 +100,7 @@ fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFindi
     rest.extend(settings::findings(said));
     rest.extend(copies::findings(said));
     rest.extend(risks::findings(said));
+    rest.extend(upgrade::finding(said));
     rest.extend(certificates::findings(said));
     rest.extend(owners::findings(said));
     rest.extend(said.iter().copied().find_map(owners::earlier_chat));

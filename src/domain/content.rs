@@ -64,6 +64,7 @@ pub(crate) mod sites;
 mod status;
 #[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod timer;
+pub(crate) mod upgrade;
 mod user;
 
 pub use crate::compat::message::search_frame;

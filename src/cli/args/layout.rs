@@ -9,7 +9,7 @@ const TASKS: [(&str, &str); 8] = [
     ("Set up a chat", "init join run import"),
     ("Chat, and manage people", "client user invite factor audit"),
     ("Watch the servers", "explain status top"),
-    ("Change the chat", "settings certificates member site room confirm-time"),
+    ("Change the chat", "settings certificates member site room confirm-time upgrade"),
     ("Back up and recover", "backups recover export"),
     ("Run a server by hand", "server key"),
     ("Work on a data folder", "backup restore verify"),

@@ -68,8 +68,8 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         Command::Member { what: MemberCommand::Remove { id }, args, consent } => {
             planned(&args.connect, *consent, &Intent::RemoveServer { id: id.clone() })
         }
-        // It makes its plan itself, from the status.
-        Command::ConfirmTime(_) => Ok(None),
+        // These make their plans themselves, from the status.
+        Command::ConfirmTime(_) | Command::Upgrade(_) => Ok(None),
         Command::User(options) => of_user(options),
         #[cfg(feature = "tls")]
         Command::Invite(_) => HARMLESS,

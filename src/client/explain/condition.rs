@@ -56,6 +56,7 @@ pub(crate) enum Condition {
     NoBackups,
     PlaceShared,
     UpgradeUnfinished,
+    UpgradeOnTrial,
     TokensUnsettled,
     // Settings, and the services that they name.
     SettingsDiffer,

@@ -31,7 +31,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
 }
 
 fn of_link(
-    LinkStatus { site, state, lag_ms, behind, outbox, through }: &LinkStatus,
+    LinkStatus { site, state, lag_ms, behind, outbox, through, .. }: &LinkStatus,
     is_first: bool,
 ) -> Option<NamedFinding> {
     let (seconds, names) =

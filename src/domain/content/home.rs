@@ -276,4 +276,10 @@ pub(crate) struct HomeAnswer {
     /// For an account: whether previews of links are turned on. Absent unless this server can fetch them, and all can store them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) link_previews: Option<bool>,
+    /// Whether the rules of version 0.9 are in force. Until then a page hides all features that need them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_rules_0_9: bool,
+    /// For an admin.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) upgrade: Option<Box<super::upgrade::UpgradeStatus>>,
 }

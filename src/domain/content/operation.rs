@@ -19,6 +19,8 @@ pub(crate) struct Operation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) data_version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) upgrade: Option<Box<super::upgrade::UpgradeStatus>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chat_url: Option<String>,
     /// Only for an operator.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -56,6 +56,9 @@ pub(crate) struct LinkStatus {
     pub(crate) behind: u64,
     /// The number of entries that wait for that site.
     pub(crate) outbox: u64,
+    /// `None` without a link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) upgrade: Option<super::upgrade::SiteUpgrade>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::Display)]

@@ -197,6 +197,11 @@ pub enum Kind {
     Quotation,
     /// An account asks its server for the card of a link; and the answer.
     LinkPreview,
+    /// An entry of the log: the entries after it follow the rules of version 0.9.
+    #[strum(serialize = "RULES_0_9")]
+    Rules0_9,
+    /// An operator or an admin lets the rules of the servers' version begin. That ends the way back to the previous version.
+    FinishUpgrade,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -313,6 +318,7 @@ impl Kind {
             // Only the server that is asked has to know these.
             T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => QUESTION.since(3),
             T::Events | T::Quotation | T::LinkPreview => QUESTION.since(3),
+            T::FinishUpgrade => QUESTION.since(3),
             T::Command => QUESTION.since(6),
             T::Delivered => CHANGE.since(6),
             T::Stats => Rules { feature: "statistics", ..QUESTION },
@@ -373,6 +379,7 @@ impl Kind {
             T::Rules0_6 => INTERNAL.since(6),
             T::Rules0_7 => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(7),
             T::Rules0_8 => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(8),
+            T::Rules0_9 => Rules { forwarded: ForAnybody, effort: EFFORT_MAX, ..INTERNAL }.since(9),
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => INTERNAL,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,

@@ -20,7 +20,7 @@ fn lists_of(kind: Kind) -> &'static str {
         T::Timer => "CHANGES IN_ROOM ANSWERS",
         T::Create | T::Invite | T::Person | T::Room | T::Profile | T::Team => "CHANGES",
         T::Topic | T::Mode | T::Kick | T::Away => "SENT_ONCE",
-        T::Account | T::Login => "SENT_ONCE ANSWERS",
+        T::Account | T::Login | T::FinishUpgrade => "SENT_ONCE ANSWERS",
         T::Audit
         | T::Marked
         | T::Quotation
@@ -81,6 +81,7 @@ fn lists_of(kind: Kind) -> &'static str {
         | T::Rules0_6
         | T::Rules0_7
         | T::Rules0_8
+        | T::Rules0_9
         | T::Events
         | T::Delivered
         | T::Site

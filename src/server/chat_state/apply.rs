@@ -76,6 +76,7 @@ impl ReplicatedStorage {
         let before_ms = self.now.ms;
         self.now.ms = timestamp::after(self.now.ms, entry.timestamp);
         self.follow_time(entry, before_ms);
+        self.follow_trial(entry);
         self.people.advance(self.now);
         self.trail.advance(self.now);
         self.rooms.take_changed();
@@ -257,9 +258,7 @@ impl ReplicatedStorage {
                 state.settings.change(&mut state.trail, state.now, change)
             }),
             C::Noop(start) => self.apply_noop(entry, start.converts_names),
-            C::Rules(version) => {
-                self.once(entry, |state, _| state.upgrade(version, &entry.message_id))
-            }
+            C::Rules(version) => self.once(entry, |state, id| state.upgrade(version, entry, id)),
             C::Unreadable(fallback) => self.apply_unreadable(entry, fallback)?,
             // The server keeps who is online, and the routing has applied the entries of sites.
             C::SessionProfile(_) | C::ClientLeave(_) | C::LeaveRoom(_) | C::Site(_) => return None,

@@ -24,7 +24,7 @@ use super::messages::dropped::EraseReactions;
 use super::push::PushEntry;
 use super::settings::SettingsEntry;
 use super::sites::SiteEntry;
-use super::upgrade::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7, V0_8};
+use super::upgrade::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use crate::domain::content::audit::Record;
 use crate::domain::content::bots::Delivered;
 use crate::domain::content::controls::Revision;
@@ -193,6 +193,7 @@ impl Change {
             T::Rules0_6 => return Self::Rules(V0_6),
             T::Rules0_7 => return Self::Rules(V0_7),
             T::Rules0_8 => return Self::Rules(V0_8),
+            T::Rules0_9 => return Self::Rules(V0_9),
 
             // Consensus applies it.
             T::Members => return Self::Nothing,
@@ -201,6 +202,7 @@ impl Change {
                 return Self::Nothing;
             }
             T::Users | T::History | T::Search | T::Stats | T::Thread => return Self::Nothing,
+            T::FinishUpgrade => return Self::Nothing,
             T::Rooms | T::Home | T::Inbox | T::People | T::Download => return Self::Nothing,
             T::Typing | T::Update | T::Directory | T::Roster | T::Presence => return Self::Nothing,
             T::Resume | T::Resolve | T::Events | T::Command | T::Quotation | T::LinkPreview => {

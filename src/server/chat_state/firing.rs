@@ -5,7 +5,7 @@
 //! comes back as a reminder. A reminder is a message in the conversation of its owner with itself.
 
 use super::store::{Key, MessageStore};
-use super::upgrade::RulesVersion::V0_6;
+use super::upgrade::RulesVersion::{V0_6, V0_9};
 use super::{Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
 use crate::domain::content::link_preview::with_preview;
 use crate::domain::content::quotation::Reference;
@@ -49,20 +49,20 @@ fn chat_of(user: &str, timer: &Timer) -> Message {
 }
 
 impl Overview<'_> {
-    /// The entries for the timers that are due at `now_ms`, for each account up to the first one that `waits`.
+    /// The entries for the timers that are due at `now_ms`, except those that `waits` holds. Before the rules of version 0.9, such a
+    /// timer also holds the later ones of its account.
     pub(crate) fn due_timers(
         self,
         now_ms: u64,
         waits: impl Fn(&String, &Timer) -> bool + Copy,
     ) -> impl Iterator<Item = Message> {
-        let ReplicatedStorage { marks, sites, .. } = self.0;
+        let ReplicatedStorage { marks, sites, now, .. } = self.0;
         marks.due_accounts(now_ms).filter(|user| sites.fires_timers_of(user)).flat_map(
             move |user| {
-                marks
-                    .timers(user)
-                    .iter()
-                    .take_while(move |timer| timer.at <= now_ms && !waits(user, timer))
-                    .map(|it| chat_of(user, it))
+                let due = marks.timers(user).iter().take_while(move |timer| {
+                    timer.at <= now_ms && (now.has_rules(V0_9) || !waits(user, timer))
+                });
+                due.filter(move |timer| !waits(user, timer)).map(|timer| chat_of(user, timer))
             },
         )
     }
@@ -72,16 +72,21 @@ impl MarkEditor<'_> {
     /// Removes the timer for which the leader has appended `entry`. Returns whether its message is to be sent.
     fn take_timer(&mut self, entry: &Message) -> bool {
         let Message { sender_id: user, message_id, room_id, content, .. } = entry;
-        let Some((first, rest)) = self.marks.timers(user).split_first() else { return false };
-        let chat = chat_of(user, first);
-        if first.at > self.now.ms
-            || (&chat.message_id, &chat.room_id, chat.content.text())
-                != (message_id, room_id, content.text())
-            || !self.sites.fires_timers_of(user)
-        {
+        let is_sent = |timer: &Timer| {
+            let chat = chat_of(user, timer);
+            (&chat.message_id, &chat.room_id, chat.content.text())
+                == (message_id, room_id, content.text())
+        };
+        let timers = self.marks.timers(user);
+        let candidates = if self.now.has_rules(V0_9) { timers.len() } else { 1 };
+        let mut due = timers.iter().take(candidates).take_while(|timer| timer.at <= self.now.ms);
+        let Some(position) = due.position(is_sent).filter(|_| self.sites.fires_timers_of(user))
+        else {
             return false;
-        }
-        self.marks.set_timers(user, rest.to_vec());
+        };
+        let mut rest = timers.to_vec();
+        rest.remove(position);
+        self.marks.set_timers(user, rest);
         // A restored site has got the message back from the others.
         let sent = self.messages.find(room_id, Key::Id { user, message_id });
         sent.unwrap_or_default().is_empty()

@@ -56,7 +56,6 @@ pub(crate) mod mail;
 pub(crate) mod marks;
 pub mod messages;
 mod names;
-mod needed_rules;
 #[cfg(not(feature = "sites"))]
 pub(crate) mod no_sites;
 mod overview;
@@ -118,6 +117,7 @@ pub struct ReplicatedStorage {
     pub(crate) jumps: jumps::Jumps,
     /// Only the order of copies reads this, so it may begin at another entry on each server.
     pub(crate) terms: TermEnds,
+    trial: Option<upgrade::trial::Trial>,
     pub(crate) people: People,
     pub(crate) rooms: rooms::Rooms,
     pub(crate) messages: MessageStorage,

@@ -95,19 +95,19 @@ impl Sites {
 pub(crate) struct SiteEntry {}
 
 impl SiteEntry {
-    pub(super) fn needs_rules_0_6(&self, _: &Sites) -> bool {
+    pub(crate) fn needs_rules_0_6(&self, _: &Sites) -> bool {
         false
     }
 
-    pub(super) fn said(&self) -> Option<&crate::domain::Message> {
+    pub(crate) fn said(&self) -> Option<&crate::domain::Message> {
         None
     }
 
-    pub(super) fn needs_rules_0_7(&self, _: &Sites) -> bool {
+    pub(crate) fn needs_rules_0_7(&self, _: &Sites) -> bool {
         false
     }
 
-    pub(super) fn needs_rules_0_8(&self, _: &Sites) -> bool {
+    pub(crate) fn needs_rules_0_8(&self, _: &Sites) -> bool {
         false
     }
 }

@@ -46,7 +46,8 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
-use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7, V0_8};
+use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
+use super::upgrade::trial::Trial;
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -57,7 +58,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 11;
+const VERSION: u32 = 12;
+/// The version that is written between a `RULES_0_8` and a `RULES_0_9`. Version 0.8 of the program reads it.
+const VERSION_OF_0_8: u32 = 11;
 /// The version that is written between a `RULES_0_7` and a `RULES_0_8`. Version 0.7 of the program reads it.
 const VERSION_OF_0_7: u32 = 10;
 /// The version that is written between a `RULES_0_6` and a `RULES_0_7`. Version 0.6 of the program reads it.
@@ -130,6 +133,9 @@ struct Head {
     /// Versions before 0.9 ignore this.
     #[serde(default, skip_serializing_if = "TermEnds::is_empty")]
     terms: TermEnds,
+    /// The same.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    trial: Option<Trial>,
     /// Present while the history has wrong timestamps. It then takes the place of the marks in `history`, which older servers read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     marks: Option<SavedMarks>,
@@ -275,7 +281,8 @@ impl ReplicatedStorage {
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.now.has_rules(V0_8) => VERSION,
+                Some(_) if self.now.has_rules(V0_9) => VERSION,
+                Some(_) if self.now.has_rules(V0_8) => VERSION_OF_0_8,
                 Some(_) if self.now.has_rules(V0_7) => VERSION_OF_0_7,
                 Some(_) if self.now.has_rules(V0_6) => VERSION_OF_0_6,
                 Some(_) if self.now.has_rules(V0_5) => VERSION_OF_0_5,
@@ -306,6 +313,7 @@ impl ReplicatedStorage {
             joins: self.rooms.joins.to_saved(),
             jumps: self.jumps.clone(),
             terms: self.terms.clone(),
+            trial: self.trial,
             marks: self.messages.saved_marks(),
             lines: self.people.sessions().len()
                 + notes
@@ -385,7 +393,8 @@ impl ReplicatedStorage {
             return Err(lines.fault(reason));
         }
         let rules = match head.version {
-            VERSION => V0_8,
+            VERSION => V0_9,
+            VERSION_OF_0_8 => V0_8,
             VERSION_OF_0_7 => V0_7,
             VERSION_OF_0_6 => V0_6,
             VERSION_OF_0_5 => V0_5,
@@ -399,6 +408,7 @@ impl ReplicatedStorage {
             now,
             jumps: head.jumps,
             terms: head.terms,
+            trial: head.trial,
             people: People::restored(head.accounts, removed, head.team.team, now),
             rooms: Rooms::restored(head.access, head.joins),
             trail: head.oversight.trail,

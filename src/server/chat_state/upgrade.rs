@@ -1,44 +1,27 @@
-//! UPGRADE, MIGRATE, and `RULES_0_6` to `RULES_0_8`: the entries from which on the rules of versions 0.4 to 0.8 apply.
+//! The versions of the rules by which entries are applied, and the entries with which they begin.
 //!
-//! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
-//! [removed account](super::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
-//! All servers must switch at the same index, and old logs must
-//! replay as before. So the leader appends an UPGRADE before the first entry that needs it, once all members run 0.4.
+//! All servers must switch at the same index, and old logs must replay as before. So a version's rules begin with an entry, such as
+//! `RULES_0_9`. An earlier version knows neither that type nor the snapshots after it. It refuses them, and so cannot diverge.
 //!
-//! Version 0.3 knows neither this type nor the snapshots after it. It refuses them, and so cannot diverge.
+//! | rules | begin | see |
+//! |---|---|---|
+//! | of a new chat | at once, with the newest entry that all founders know; it has the id [`FOUNDING_ID`] | |
+//! | of version 0.9 | in one step: by an operator, by an admin, or at the end of the trial | [`trial`] |
+//! | of versions 0.4 to 0.8 | before the first entry that needs them | `frozen_triggers` |
 //!
-//! A MIGRATE does the same for version 0.5, and includes the UPGRADE. It turns the [old lists](super::rooms::old_lists) of each room into
-//! records of its members.
-//!
-//! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), the reminder about
-//! the people whom a scheduled message has missed, the orders and renewals of [certificates](super::certificates), the
-//! [retention](super::retention) that moves with a room, the readings of sites, a KICK that crosses the closing of its room, the return of a first site from a backup that is older than its links,
-//! the [commands and positions of bots](super::people::bots), and the ids that an import keeps.
-//!
-//! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
-//! [tokens from before 0.6](super::accounts::before_0_6). It also precedes the first [quotation](super::quotations),
-//! and the first refused [mail](super::mail), replaced address or forgotten password. At a site, it precedes the first deletion, edit, change of a home or dropped room.
-//! It also precedes an edit whose mention may be mailed, and the erasure of one among several reactions under a name.
-//!
-//! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
-//! [jump of the clock](super::jumps), and read markers from the future are set back. It precedes the first of these:
-//!
-//! * an unconfirmed jump that lets a token, an invitation or an upload expire
-//! * a message that has to [leave earlier ones unread](super::marks::writing)
-//! * the entry that [settles the meaning of old tokens](super::accounts::before_0_6), and a TOPIC with a key
-//! * a file that a repeated [import](super::imports) adds, and the return of a restored first site
-//! * at a site, a room that becomes private, and a join, an invitation or a repeat while that member's removal is in the outbox
-//! * a [language](super::people::languages) that a person or an admin chooses
-//! * a section of a sidebar, a status with an end or from an import, and the team's logo
-//!
-//! A new chat starts with the newest of these entries that all its founders know. They have the message id [`FOUNDING_ID`].
+//! A `RULES_0_9` follows a MIGRATE, and includes all earlier rules. A feature only asks [`Now::has_rules`].
+//! `docs/internals/develop.md` has the recipe for the next version.
 
-use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
+mod frozen_triggers;
+pub(crate) mod trial;
+
+use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
-use crate::domain::Kind;
-use crate::domain::content::Release;
 use crate::domain::content::audit::Record;
+use crate::domain::content::{Release, Role};
+use crate::domain::refusal_text::sentence;
+use crate::domain::{Kind, Message};
 
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
@@ -52,6 +35,14 @@ pub(crate) const RULES_0_7_SINCE: Release = Release(0, 7);
 pub(crate) const RULES_0_8_SINCE: Release = Release(0, 8);
 /// The message id of the entries with which a new chat gets its rules.
 pub(crate) const FOUNDING_ID: &str = "founding";
+/// The message id of the entry with which the leader ends a trial that has lasted its time.
+pub(crate) const TRIAL_OVER_ID: &str = "trial-over";
+
+/// The rules of this program's own version.
+pub(crate) const NEWEST: RulesVersion = V0_9;
+/// What a chat lacks until the [`NEWEST`] rules are in force, for operators and admins.
+pub(crate) const HELD_BACK: [&str; 1] =
+    [sentence!("rooms that keep their messages longer than the chat")];
 
 /// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,6 +56,7 @@ pub(crate) enum RulesVersion {
     V0_6,
     V0_7,
     V0_8,
+    V0_9,
 }
 
 impl RulesVersion {
@@ -78,7 +70,13 @@ impl RulesVersion {
             V0_6 => "0.6",
             V0_7 => "0.7",
             V0_8 => "0.8",
+            V0_9 => "0.9",
         }
+    }
+
+    /// The first release that knows these rules.
+    pub(crate) fn since(self) -> Release {
+        Release::of(self.oldest_reader())
     }
 
     /// The type of the entry with which these rules begin.
@@ -90,6 +88,7 @@ impl RulesVersion {
             V0_6 => Some(Kind::Rules0_6),
             V0_7 => Some(Kind::Rules0_7),
             V0_8 => Some(Kind::Rules0_8),
+            V0_9 => Some(Kind::Rules0_9),
         }
     }
 }
@@ -107,8 +106,16 @@ impl Now {
 }
 
 impl ReplicatedStorage {
-    /// Applies the entry with which the rules of `version` begin. `id` is its message id.
-    pub(super) fn upgrade(&mut self, version: RulesVersion, id: &str) -> Effect {
+    /// Applies the `entry` with which the rules of `version` begin. If a user has sent it, `session` must be that of an admin.
+    pub(super) fn upgrade(
+        &mut self,
+        version: RulesVersion,
+        entry: &Message,
+        session: Option<&str>,
+    ) -> Effect {
+        if let Some(Err(denial)) = session.map(|id| self.people.must_be(Role::Admin, id)) {
+            return Effect::Refused(denial);
+        }
         let lacks_migration = version >= V0_6 && !self.now.has_rules(V0_5);
         if self.now.has_rules(version) || lacks_migration {
             return Effect::Duplicate;
@@ -121,15 +128,24 @@ impl ReplicatedStorage {
         if version == V0_5 {
             old_lists::migrate(&mut self.edit_rooms());
         }
+        self.trial.take_if(|trial| trial.release <= version.since());
         // All servers must have the same trail. Older servers record no earlier entry, and version 0.7 records each `RULES_0_7`.
-        if version == V0_7 || version > V0_7 && id != FOUNDING_ID {
-            let reader = version.oldest_reader();
-            let act = format!(
-                "upgraded to {reader}, and a new feature is now in use: the servers cannot go back to an earlier version"
-            );
-            self.trail.act_as(&self.people, "");
-            self.trail.note(Record::new(act, "", ""));
+        if version == V0_7 || version > V0_7 && entry.message_id != FOUNDING_ID {
+            self.trail.advance(self.now);
+            self.trail.act_as(&self.people, session.map_or("", |_| &entry.sender_id));
+            self.trail.note(record_of(version, &entry.message_id));
         }
         Effect::Noted
     }
+}
+
+/// The audit trail's record of the entry `id`, with which the rules of `version` begin.
+fn record_of(version: RulesVersion, id: &str) -> Record {
+    let reader = version.oldest_reader();
+    let how = match id {
+        _ if version < V0_9 => format!("upgraded to {reader}, and a new feature is now in use"),
+        TRIAL_OVER_ID => format!("let the trial of {reader} end"),
+        _ => format!("finished the upgrade to {reader}"),
+    };
+    Record::new(format!("{how}: the servers cannot go back to an earlier version"), "", "")
 }

@@ -364,6 +364,17 @@ impl LogReplica {
         Some(format!("this needs version {major}.{minor} on all servers; {remedy}"))
     }
 
+    /// The other voters and learners, each with the release that it last ran, if this server has ever been connected to it.
+    pub(in crate::server) fn member_releases(
+        &self,
+    ) -> impl Iterator<Item = (&NodeId, Option<Release>)> {
+        let (me, disks) = (&self.membership.node_id, &self.membership.disks);
+        let Configuration { voters, learners, .. } = self.node.configuration();
+        let others = voters.keys().chain(learners.keys()).filter(move |id| *id != me);
+        others
+            .map(|id| (id, Some(disks.release_of(id)).filter(|known| *known > Release::default())))
+    }
+
     /// The voters, according to the latest configuration.
     pub(in crate::server) fn voters(&self) -> Vec<NodeId> {
         self.node.configuration().voters.keys().cloned().collect()

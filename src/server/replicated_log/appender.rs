@@ -1,22 +1,22 @@
 //! The only way into the log. An [`Appender`] does five things for each entry, whether a client has sent it or the leader has made it:
 //!
 //! 1. It first marks a [jump of the clock](crate::server::chat_state::jumps).
-//! 2. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs. A new chat gets the newest ones.
+//! 2. It gives a new chat the newest [rules](crate::server::chat_state::upgrade), and an old chat those up to version 0.8 that the entry needs.
 //! 3. At a site, a new leader first begins an epoch.
 //! 4. It checks that the log has space.
 //! 5. It gives the entry its timestamp.
 
-use crate::domain::keyed_id::KeyedId;
+mod frozen_triggers;
+
 use crate::domain::timestamp::{is_jump, not_before};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::jumps::JUMP_ID;
-use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
-use crate::server::chat_state::upgrade::{
-    FOUNDING_ID, MIGRATE_SINCE, RULES_0_6_SINCE, RULES_0_7_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE,
+use crate::server::chat_state::upgrade::FOUNDING_ID;
+use crate::server::chat_state::upgrade::RulesVersion::{
+    self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9,
 };
-use crate::server::chat_state::{Change, Overview, ReplicatedStorage};
+use crate::server::chat_state::{Change, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::sites::Epoch;
@@ -79,15 +79,8 @@ impl Appender<'_> {
         if self.storage.applied() < self.log.last() || !step.log.takes_more() {
             return false;
         }
-        let leader = self.log.membership.node_id.clone();
-        if Overview(self.storage).needs_rules_for_jump(clock_ms)
-            && self.log.member_before(RULES_0_8_SINCE).is_none()
-            && let Some(index) =
-                self.log.propose(Message::of(Kind::Rules0_8, leader.as_str()), step)
-        {
-            log::info!("from entry {index} on the log needs version 0.8");
-        }
-        let mark = Message::of(Kind::Noop, leader.as_str()).with_id(JUMP_ID);
+        self.upgrade_for_jump(step);
+        let mark = Message::of(Kind::Noop, self.log.membership.node_id.as_str()).with_id(JUMP_ID);
         let is_marked = self.stamp_and_append(mark, step).is_some();
         if is_marked {
             let minutes = latest_ms.abs_diff(clock_ms) / 60_000;
@@ -147,33 +140,14 @@ impl Appender<'_> {
         }
     }
 
-    /// Appends the entries that switch on what `entry`, which follows, needs.
-    pub(crate) fn upgrade_for(&mut self, entry: &Message, change: &Change, step: &Step) {
-        self.found_rules(step);
-        let state = Overview(self.storage);
-        let needs = |version| state.needs_rules(version, entry, change);
-        let versions = self.known_versions(|version| {
-            needs(version) || version == V0_7 && needs(V0_6) && state.prefers_rules_0_7()
-        });
-        if versions.is_empty()
-            && !self.storage.now.has_rules(V0_3)
-            && self.needs_conversion(entry, change)
-        {
-            self.convert(step);
-        }
-        self.switch_on(&versions, "", step);
-    }
-
     /// The versions whose entries switch on the newest rules that are wanted, and that all members know. The later entries follow a MIGRATE.
     fn known_versions(&self, is_wanted: impl Fn(RulesVersion) -> bool) -> Vec<RulesVersion> {
-        let earlier = [(V0_5, MIGRATE_SINCE), (V0_4, UPGRADE_SINCE)];
-        let later = [(V0_8, RULES_0_8_SINCE), (V0_7, RULES_0_7_SINCE), (V0_6, RULES_0_6_SINCE)];
-        let newest = [&earlier[..], &later].into_iter().filter_map(|versions| {
-            versions.iter().find(|(version, since)| {
-                is_wanted(*version) && self.log.member_before(*since).is_none()
-            })
-        });
-        newest.map(|(version, _)| *version).collect()
+        let is_possible = |version: &RulesVersion| {
+            is_wanted(*version) && self.log.member_before(version.since()).is_none()
+        };
+        let (earlier, later) = ([V0_5, V0_4], [V0_9, V0_8, V0_7, V0_6]);
+        let newest = |versions: &[RulesVersion]| versions.iter().copied().find(is_possible);
+        newest(&earlier).into_iter().chain(newest(&later)).collect()
     }
 
     /// Appends the first entry of each of `versions`, with the message id `id`.
@@ -197,19 +171,6 @@ impl Appender<'_> {
                 );
             }
         }
-    }
-
-    /// Whether `entry` needs the rules of version 0.3, which begin with the first conversion. A second one does no harm.
-    fn needs_conversion(&self, entry: &Message, change: &Change) -> bool {
-        let is_new_chat = || {
-            (target_of(entry, change).is_some()
-                || KeyedId::parse(&entry.message_id).is_some()
-                || self.storage.count_accounts() > 0
-                    && !self.storage.people.mentioned_accounts(entry).is_empty())
-                && self.log.why_not_all_run(STORE_SINCE).is_none()
-        };
-        let is_webhook = matches!(change, Change::Account(order) if order.webhook.is_some());
-        entry.rules().since.is_some() || is_webhook || is_new_chat()
     }
 
     fn convert(&mut self, step: &Step) {

@@ -357,6 +357,7 @@ impl Engine for LogEngine {
         status.order = Some(OrderStatus { waits_for, ..self.log.status() });
         let reader = self.storage.now.rules.oldest_reader();
         status.operation.data_version = status.operation.version.is_some().then(|| reader.into());
+        status.operation.upgrade = self.upgrade_status(core);
         status.operation.clock_jump = self.clock_jump(core);
         status.operation.team = self.storage.people.team_name().into();
         status.operation.team_language = self.storage.people.team_language().into();

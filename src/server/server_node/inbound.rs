@@ -105,6 +105,7 @@ impl ServerNode {
             Kind::Audit
             | Kind::Certificate
             | Kind::Enrol
+            | Kind::FinishUpgrade
             | Kind::Member
             | Kind::Account
             | Kind::Login

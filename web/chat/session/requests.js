@@ -1,7 +1,7 @@
 // The requests of a session that have no answer yet, and those that wait for the next connection.
 
 // These are sent at once or never. Later they could undo what happened since.
-const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY", "ACCOUNT", "LOGIN", "COMMAND"];
+const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY", "ACCOUNT", "LOGIN", "COMMAND", "FINISH_UPGRADE"];
 // These kinds of them change nothing.
 const READING = ["show", "devices"];
 

@@ -22,7 +22,7 @@ import { t } from "../text/language.js";
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
 const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME", "COMMAND", "STATUS"];
-const ANSWERS = ["AUDIT", "LINK_PREVIEW", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER", "RESOLVE", "TIMER", "MAIL", "QUOTATION"];
+const ANSWERS = ["AUDIT", "LINK_PREVIEW", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER", "RESOLVE", "TIMER", "MAIL", "QUOTATION", "FINISH_UPGRADE"];
 
 export class Session {
   #phase = "offline";

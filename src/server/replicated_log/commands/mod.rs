@@ -20,7 +20,7 @@ use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
-use crate::server::chat_state::upgrade::RulesVersion::V0_3;
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3};
 use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
@@ -37,6 +37,7 @@ mod create;
 pub(super) mod delete;
 mod edit;
 mod enrol;
+mod finish_upgrade;
 mod follow;
 mod import;
 mod invite;
@@ -115,6 +116,8 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Certificate => &certificates::HANDLER,
         T::Settings => &super::settings::HANDLER,
         T::Import => &import::HANDLER,
+        T::FinishUpgrade => &finish_upgrade::HANDLER,
+        T::Rules0_9 => &finish_upgrade::RULES,
 
         T::Upload => &files::UPLOAD,
         T::CancelUpload => &files::CANCEL,
@@ -260,6 +263,25 @@ pub(super) fn must_all_run(
     let message_id = msg.message_id.clone();
     Err(RequestError::ChangeRefused { message_id, reason, later: false }
         .because(Cause::NeedsUpgrade))
+}
+
+/// Refuses `msg` unless the rules of `version`, which is 0.9 or later, are in force. The noun phrase `feature` begins the refusal.
+pub(super) fn must_have_rules(
+    version: RulesVersion,
+    feature: &str,
+    storage: &ReplicatedStorage,
+    msg: &Message,
+) -> Result<(), RefusedRequest> {
+    if storage.now.has_rules(version) {
+        return Ok(());
+    }
+    let (message_id, version) = (msg.message_id.clone(), version.oldest_reader());
+    let reason = format!(
+        "{feature} is not available until the upgrade to {version} is finished: roundtable upgrade finish"
+    );
+    let text = text!("this is not available until the upgrade to {version} is finished", version);
+    let error = RequestError::ChangeRefused { message_id, reason, later: false };
+    Err(error.because(Cause::NeedsUpgrade).saying(text))
 }
 
 /// Refuses `request` unless its client has logged in to an account.

@@ -11,7 +11,7 @@ use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
@@ -28,6 +28,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     home.team_language = storage.people.team_language().into();
     home.logo = storage.files.logo_path();
     home.has_quotations = engine.takes_quotations();
+    home.has_rules_0_9 = storage.now.has_rules(V0_9);
     if emoji {
         home.emoji = storage
             .files
@@ -62,6 +63,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             home.has_invited = !home.invitations.is_empty()
                 || accounts.any(|(name, other)| name != user && !other.is_bot());
             home.has_imported = !storage.imports.is_empty();
+            home.upgrade = engine.upgrade_status(core);
         }
         if let Some(root) =
             thread.filter(|it| *it > engine.readable_after(core, session, &msg.room_id))

@@ -306,6 +306,7 @@ impl Leader {
             self.mesh.links.values_mut().for_each(|link| link.pasts.compare_all());
             self.quiet_beats = 0;
         }
+        self.mesh.need_for_upgrade(cx);
         self.mesh.beat(|site| self.gossip.owed_by(site).next().is_none(), cx);
         self.hints.beat(self.report(cx), &self.mesh, cx);
         self.requests.claimed.clear();
@@ -376,6 +377,7 @@ impl Leader {
             let link = self.mesh.links.get(site);
             Some(LinkStatus {
                 through: link.and_then(|it| Some(it.detour.as_ref()?.through.clone())),
+                upgrade: link.and_then(|link| link.beat.upgrade()),
                 site: site.clone(),
                 state,
                 behind: (self.gossip.owed_by(site).count()

@@ -10,8 +10,10 @@ use super::detour::{Detour, Relayed};
 use super::leader::Context;
 use super::pasts::{Pasts, Word};
 use super::protocol::Protocol;
+use crate::domain::content::Release;
 use crate::domain::content::bots::CommandStep;
 use crate::domain::content::sites::LinkStatus;
+use crate::domain::content::upgrade::SiteUpgrade;
 use crate::domain::ids::partners;
 use crate::domain::{Kind, Message};
 use crate::network::ConnId;
@@ -114,6 +116,17 @@ pub(super) struct Beat {
     /// The sites that the receiver [seeks](Packet::Seek), and to which the sender has a direct link.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) hears: Vec<String>,
+    /// Versions before 0.9 send none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) upgrade: Option<SiteUpgrade>,
+}
+
+impl Beat {
+    /// What this beat says about its sender's upgrade. `None` before a link's first beat.
+    pub(super) fn upgrade(&self) -> Option<SiteUpgrade> {
+        let older = SiteUpgrade { release: Some(Release::default()), ..SiteUpgrade::default() };
+        self.upgrade.or(self.has_offered.then_some(older))
+    }
 }
 
 #[derive(Debug)]
@@ -162,7 +175,12 @@ impl Link {
             to_offer: compared.collect(),
             detour: None,
             sought: Default::default(),
-            said: Beat { lacks_records: true, takes_clicks: true, ..Beat::default() },
+            said: Beat {
+                lacks_records: true,
+                takes_clicks: true,
+                upgrade: Some(cx.engine.site_upgrade()),
+                ..Beat::default()
+            },
             has_records: ChatFault::UnknownSender.is_planted(),
             pasts: Pasts::default(),
             handed: BTreeMap::new(),

@@ -15,6 +15,7 @@ use crate::network::ConnId;
 use crate::server::chat_state::sites::directory::{Class, Record, Value};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Sites};
+use crate::server::chat_state::upgrade::NEWEST;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -83,6 +84,16 @@ impl Mesh {
     pub(super) fn need(&mut self, site: &String, cx: &Context) {
         if site != cx.own() && cx.directory().site(site).is_some() {
             self.needed.insert(site.clone(), cx.step.now);
+        }
+    }
+
+    /// Until an upgrade is finished, the first site and each other site [tell each other](crate::server::replicated_log::upkeep::trial) about it.
+    pub(super) fn need_for_upgrade(&mut self, cx: &Context) {
+        let first = cx.directory().first();
+        if !cx.storage().now.has_rules(NEWEST) {
+            let partners =
+                cx.directory().others().filter(|site| first == cx.own() || first == *site);
+            partners.for_each(|site| self.need(site, cx));
         }
     }
 
@@ -233,6 +244,7 @@ impl Mesh {
         let heard = self.links.iter().filter(|it| it.1.detour.is_none());
         let heard: BTreeSet<_> = heard.map(|it| it.0.clone()).collect();
         self.seek_detours(&seeks, cx);
+        let upgrade = Some(cx.engine.site_upgrade());
         let (mut closed, is_removed) =
             (Vec::new(), cx.storage().sites.standing() == Standing::Removed);
         for (site, link) in &mut self.links {
@@ -252,7 +264,7 @@ impl Mesh {
                 link.send(Packet::Seek(seeks.clone()), cx.step);
             }
             let hears = link.sought[1].iter().filter(|it| heard.contains(*it)).cloned().collect();
-            link.said = Beat { is_current, is_spare, hears, ..link.said };
+            link.said = Beat { is_current, is_spare, hears, upgrade, ..link.said };
             link.send(Packet::Beat(link.said.clone()), cx.step);
         }
         closed.iter().for_each(|site| self.close(site, "the link is silent or spare", cx));

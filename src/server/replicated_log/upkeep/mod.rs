@@ -5,6 +5,7 @@
 //! | [`compaction`], [`recovery`] | makes snapshots, and loads them |
 //! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
 //! | [`timers`] | sends reminders and later messages |
+//! | [`trial`] | begins and ends the trial of an upgrade |
 //! | [`machines`] | records the members' addresses and the chat's lineage, and dials the members after a restart |
 //! | [`clocks`], [`copies`] | what the heartbeats of others reveal: a wrong clock, a changed log |
 
@@ -40,6 +41,7 @@ mod recovery;
 pub(super) mod retention;
 pub(super) mod service;
 mod timers;
+pub(super) mod trial;
 
 /// Waits shorter than this are not logged, because servers start one after the other.
 const WAIT_TOLD_AFTER: Duration = Duration::from_secs(2);
@@ -66,6 +68,8 @@ pub(super) struct Upkeep {
     new_timers: timers::NewTimers,
     /// Leader: the last entry with which it has confirmed the time.
     confirmed: Index,
+    /// Leader: its last entry about the trial of an upgrade.
+    trial_entry: Index,
     /// When to look for old messages next (`--retain`).
     forget_at: Option<Instant>,
     /// When to compare the clients here with the log next.
@@ -145,6 +149,7 @@ impl LogEngine {
         if is_leader {
             self.appender().found_rules(step);
             self.keep_time(core, step);
+            self.keep_trial(core, step);
             settings::push::append_missing_choice(self, core, step);
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
                 self.forget_when_due(core, step);
@@ -216,6 +221,7 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
+        self.upkeep.trial_entry = 0;
         check_ready(&self.storage, &self.log, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));

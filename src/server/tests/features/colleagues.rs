@@ -167,6 +167,7 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
                 | Kind::Rules0_6
                 | Kind::Rules0_7
                 | Kind::Rules0_8
+                | Kind::Rules0_9
                 | Kind::Certificate
                 | Kind::Enrol
                 | Kind::Site

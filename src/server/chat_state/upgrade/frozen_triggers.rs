@@ -1,18 +1,49 @@
-//! Which [rules](super::upgrade) must be in force before an entry. The leader switches them on only then, so that a chat that uses
-//! no new feature can go back to an earlier version.
+//! The entries before which the rules of versions 0.4 to 0.8 begin. Released programs rely on this list, so it never changes.
+//! No feature of a later version belongs here: [its rules](super) begin in one step.
+//!
+//! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
+//! [removed account](crate::server::chat_state::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
+//! All servers must switch at the same index, and old logs must
+//! replay as before. So the leader appends an UPGRADE before the first entry that needs it, once all members run 0.4.
+//!
+//! Version 0.3 knows neither this type nor the snapshots after it. It refuses them, and so cannot diverge.
+//!
+//! A MIGRATE does the same for version 0.5, and includes the UPGRADE. It turns the [old lists](crate::server::chat_state::rooms::old_lists) of each room into
+//! records of its members.
+//!
+//! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](crate::server::chat_state::accounts::ways_in), the reminder about
+//! the people whom a scheduled message has missed, the orders and renewals of [certificates](crate::server::chat_state::certificates), the
+//! [retention](crate::server::chat_state::retention) that moves with a room, the readings of sites, a KICK that crosses the closing of its room, the return of a first site from a backup that is older than its links,
+//! the [commands and positions of bots](crate::server::chat_state::people::bots), and the ids that an import keeps.
+//!
+//! A `RULES_0_7` includes the `RULES_0_6`, and takes its place in a chat that already has tokens. It records these
+//! [tokens from before 0.6](crate::server::chat_state::accounts::before_0_6). It also precedes the first [quotation](crate::server::chat_state::quotations),
+//! and the first refused [mail](crate::server::chat_state::mail), replaced address or forgotten password. At a site, it precedes the first deletion, edit, change of a home or dropped room.
+//! It also precedes an edit whose mention may be mailed, and the erasure of one among several reactions under a name.
+//!
+//! A `RULES_0_8` follows a MIGRATE, and includes the `RULES_0_7`. From there on, the removal of expired things waits after a
+//! [jump of the clock](crate::server::chat_state::jumps), and read markers from the future are set back. It precedes the first of these:
+//!
+//! * an unconfirmed jump that lets a token, an invitation or an upload expire
+//! * a message that has to [leave earlier ones unread](crate::server::chat_state::marks::writing)
+//! * the entry that [settles the meaning of old tokens](crate::server::chat_state::accounts::before_0_6), and a TOPIC with a key
+//! * a file that a repeated [import](crate::server::chat_state::imports) adds, and the return of a restored first site
+//! * at a site, a room that becomes private, and a join, an invitation or a repeat while that member's removal is in the outbox
+//! * a [language](crate::server::chat_state::people::languages) that a person or an admin chooses
+//! * a section of a sidebar, a status with an end or from an import, and the team's logo
 
-use super::accounts::AccountEntry;
-use super::accounts::logins::LoginEntry;
-use super::messages::revisions::goes_to_room;
-use super::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
-use super::upgrade::UPGRADE_SINCE;
-use super::{Change, Overview};
+use super::RulesVersion::{self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8};
+use super::UPGRADE_SINCE;
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::{AccessChange, AccountContent, Role};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{ChatText, Message};
+use crate::server::chat_state::accounts::AccountEntry;
+use crate::server::chat_state::accounts::logins::LoginEntry;
+use crate::server::chat_state::messages::revisions::goes_to_room;
+use crate::server::chat_state::{Change, Overview};
 
 impl Overview<'_> {
     /// Whether the entry that switches on the rules of `version` should precede `entry`, which has this `change`.
@@ -48,7 +79,6 @@ impl Overview<'_> {
 
     /// Whether `change` uses something that `version` has brought.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
-    #[deny(clippy::wildcard_enum_match_arm)]
     fn uses_rules(self, version: RulesVersion, entry: &Message, change: &Change) -> bool {
         use Change as C;
         let [is_0_4, is_0_5, is_0_6, is_0_7, is_0_8] =
@@ -107,15 +137,11 @@ impl Overview<'_> {
             C::Profile(change) => is_0_4 || is_0_8 && change.needs_rules_0_8(),
             C::Pin(_) | C::Mark(_) | C::Rules(_) => is_0_4,
             C::Audit(_) | C::Enrol(_) | C::Settings(_) => is_0_4,
-            C::Delete(_) | C::React(_) | C::Forget(_) | C::Erase(_) => is_keyed,
             C::EraseReactions(erase) => is_keyed || is_0_7 && erase.emoji.is_some(),
-            C::SessionProfile(_) | C::ClientLeave(_) => is_keyed,
-            C::JoinRoom(_) | C::LeaveRoom(_) | C::Rename(_) | C::Mode(_) => is_keyed,
-            C::Away(_) | C::ReadThread(_) | C::Person(_) | C::Push(_) | C::Upload(_) => is_keyed,
-            C::CancelUpload(_) | C::Noop(_) => is_keyed,
             C::Nothing | C::Unreadable(_) => {
                 is_keyed || is_0_4 && entry.rules().since >= Some(UPGRADE_SINCE)
             }
+            _ => is_keyed,
         }
     }
 
@@ -160,7 +186,7 @@ fn account_uses(version: RulesVersion, order: &AccountEntry) -> bool {
 
 impl Change {
     /// Whether this change makes an existing room private.
-    pub(super) fn makes_private(&self) -> bool {
+    pub(crate) fn makes_private(&self) -> bool {
         match self {
             Self::Room(room) => room.private == Some(true) && !room.is_new,
             Self::Account(order) => {

@@ -1,0 +1,86 @@
+//! The trial of an upgrade: since when all servers have run the newest version, while the earlier rules are still in force.
+//!
+//! ```text
+//!   term 5, version 0.9   NOOP `trial-0.9`    the trial begins
+//!   term 6, version 0.9   NOOP `trial-0.9`    it goes on
+//!   term 7, version 0.8                       no such NOOP, so the servers have gone back
+//!   term 8, version 0.9   NOOP `trial-0.9`    another trial begins
+//! ```
+//!
+//! The previous version must read the log, so the leader marks a trial with NOOPs. That version drops the trial from its snapshots.
+//! So servers can differ in it, and no entry's effect may depend on it. Only the leader reads it, to decide when the trial is over.
+
+use serde::{Deserialize, Serialize};
+
+use super::NEWEST;
+use crate::domain::content::Release;
+use crate::domain::timestamp::JUMP_MS;
+use crate::server::chat_state::{Change, Decoded, ReplicatedStorage};
+
+/// How long a trial lasts, in milliseconds.
+const TRIAL_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+/// The id of the NOOP that ends a trial, because a server runs an earlier version again.
+pub(crate) const CANCELLED_ID: &str = "trial-cancelled";
+
+/// The id of the NOOP that begins a trial, or continues it in a new term.
+pub(crate) fn mark_id() -> String {
+    format!("trial-{}", NEWEST.oldest_reader())
+}
+
+/// See the module.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Trial {
+    /// The version that is tried.
+    pub(super) release: Release,
+    /// In milliseconds since 1970.
+    since_ms: u64,
+    /// The term of the last entry, and whether that term has marked the trial.
+    term: u64,
+    is_marked: bool,
+}
+
+impl Trial {
+    /// When the trial is over, in milliseconds since 1970.
+    pub(crate) fn until_ms(self) -> u64 {
+        self.since_ms.saturating_add(TRIAL_MS)
+    }
+
+    pub(crate) fn is_marked_in(self, term: u64) -> bool {
+        self.term == term && self.is_marked
+    }
+
+    /// This trial after an entry of `term`.
+    fn in_term(self, term: u64) -> Option<Self> {
+        if term == self.term {
+            return Some(self);
+        }
+        self.is_marked.then_some(Self { term, is_marked: false, ..self })
+    }
+}
+
+impl ReplicatedStorage {
+    /// The trial of the [`NEWEST`] version.
+    pub(crate) fn trial(&self) -> Option<Trial> {
+        self.trial.filter(|trial| trial.release == NEWEST.since())
+    }
+
+    /// Follows `entry`, after the log time and its jumps have done so.
+    pub(in crate::server::chat_state) fn follow_trial(&mut self, entry: &Decoded) {
+        let noop_id = matches!(entry.change(), Change::Noop(_)).then_some(&*entry.message_id);
+        if self.trial.is_none() && noop_id.is_none_or(str::is_empty) {
+            return;
+        }
+        let term = entry.term.as_ref().map_or(0, |term| term.counter);
+        // While a jump of the clock is in doubt, the latest possible time counts. So no wrong clock shortens a trial.
+        let latest_ms = self.jumps.latest_ms(self.now.ms).saturating_sub(JUMP_MS);
+        let known = self.trial().and_then(|trial| trial.in_term(term));
+        let since_ms = known.map_or(latest_ms, |trial| trial.since_ms.min(latest_ms));
+        self.trial = match noop_id {
+            Some(CANCELLED_ID) => None,
+            Some(id) if id == mark_id() && !self.now.has_rules(NEWEST) => {
+                Some(Trial { release: NEWEST.since(), since_ms, term, is_marked: true })
+            }
+            _ => known.map(|trial| Trial { since_ms, ..trial }),
+        };
+    }
+}
