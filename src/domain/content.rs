@@ -30,9 +30,10 @@ mod cluster;
 pub(crate) mod controls;
 mod election;
 pub(crate) mod enrolment;
+#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
+pub(crate) mod extras;
 mod file;
 mod held_back;
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod home;
 #[cfg(feature = "replicated-log")]
 pub(crate) mod import;

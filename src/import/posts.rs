@@ -9,6 +9,7 @@ use super::records::{self, Attachment, Export, FILES_OF_OTHERS, ImportError, Pos
 use super::spool::Sorted;
 use super::{Progress, Stage, spool_fault};
 use crate::domain::Index;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::import::{ImportItem, ImportedPost, PostKey};
 use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::{Reaction, Upload};
@@ -142,8 +143,12 @@ impl Sender<'_> {
         }
         let references = post.references.as_ref().filter(|_| is_first);
         ImportedPost {
-            quote: references.and_then(|references| self.quote_of(references)),
-            panel: post.panel.clone().filter(|_| is_first && self.takes_references()),
+            extras: Extras {
+                quote: references.and_then(|references| self.quote_of(references)).map(Box::new),
+                panel: post.extras.panel.clone().filter(|_| is_first && self.takes_references()),
+                // The card goes with the part that has its link.
+                link_preview: None,
+            },
             pinned: is_first && post.is_pinned && self.may_pin(number),
             in_room: post.is_in_room && self.takes_pins(),
             room: self.plan.rooms[number].source.clone(),
@@ -179,8 +184,8 @@ impl Sender<'_> {
         if let Some(references) = &post.references {
             text = self.with_new_links(&text, references)?;
         }
-        let link_preview = self.preview_in(&text, post, by)?;
-        let message = ImportedPost { by: by.to_string(), text, files, link_preview, ..message };
+        let extras = Extras { link_preview: self.preview_in(&text, post, by)?, ..message.extras };
+        let message = ImportedPost { by: by.to_string(), text, files, extras, ..message };
         self.push_with_placeholders(message, &postponed, number)
     }
 
@@ -191,14 +196,15 @@ impl Sender<'_> {
         post: &Post,
         by: &Name,
     ) -> Result<Option<Box<LinkPreview>>, ImportError> {
-        let Some((preview, picture)) = &post.link_preview else { return Ok(None) };
+        let Some(preview) = &post.extras.link_preview else { return Ok(None) };
         if !preview.is_linked_in(text) || !self.takes_preview(preview) {
             return Ok(None);
         }
-        let number = match picture.as_ref().map(|picture| self.upload(picture, by)).transpose()? {
-            Some(Uploaded::As(number)) => Some(number),
-            _ => None,
-        };
+        let number =
+            match post.link_picture.as_ref().map(|picture| self.upload(picture, by)).transpose()? {
+                Some(Uploaded::As(number)) => Some(number),
+                _ => None,
+            };
         Ok(Some(preview.with_picture(number).into()))
     }
 

@@ -15,10 +15,9 @@ use std::io::Read;
 use serde::{Deserialize, Serialize};
 
 use crate::domain::content::archive::ArchivedReferences;
-use crate::domain::content::controls::Panel;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::home::Groups;
 use crate::domain::content::import::RoomRights;
-use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::personal::Personal;
 use crate::domain::content::timer::Timer;
 use crate::domain::content::{Role, Rule};
@@ -222,9 +221,9 @@ pub(crate) struct Post {
     pub(crate) attachments: Vec<Attachment>,
     /// `None` unless the export is an archive of Roundtable. Only there does a link name a message of the export.
     pub(crate) references: Option<ArchivedReferences>,
-    pub(crate) panel: Option<Box<Panel>>,
-    /// The card of one of its links, and the picture of that card.
-    pub(crate) link_preview: Option<(Box<LinkPreview>, Option<Attachment>)>,
+    /// Without a quotation, which is among the `references`.
+    pub(crate) extras: Extras,
+    pub(crate) link_picture: Option<Attachment>,
 }
 
 /// One person's reaction to a message.

@@ -221,8 +221,8 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         reactions: reactions.collect(),
         attachments,
         references: Some(line.references),
-        panel: line.panel,
-        link_preview: line.link_preview.map(|preview| (preview, link_picture)),
+        extras: line.extras,
+        link_picture,
     };
     sink.post(post).map_err(Fault::Other)
 }

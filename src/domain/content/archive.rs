@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::controls::Panel;
+use super::extras::Extras;
 use super::import::{Readers, RoomRights};
-use super::link_preview::LinkPreview;
 use super::{Reaction, Role, Rule};
 use crate::domain::Index;
 
@@ -111,11 +110,9 @@ pub(crate) struct ArchivedMessage {
     pub(crate) reactions: Vec<Reaction>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<ArchivedFile>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) panel: Option<Box<Panel>>,
-    /// Without the number of its picture.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) link_preview: Option<Box<LinkPreview>>,
+    /// Without what has a number of the exporting chat: `link_picture` and `references` stand for that.
+    #[serde(flatten)]
+    pub(crate) extras: Extras,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_picture: Option<ArchivedFile>,
     #[serde(default, skip_serializing_if = "ArchivedReferences::is_empty")]

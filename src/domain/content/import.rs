@@ -6,9 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::controls::Panel;
-use super::link_preview::LinkPreview;
-use super::quotation::Reference;
+use super::extras::Extras;
 use super::{FileHash, Reaction, Role, Rule, Upload, is_zero};
 use crate::domain::Index;
 use crate::domain::ids::Name;
@@ -120,13 +118,13 @@ impl ImportItem {
 
     /// Whether it has a quotation or controls, which need version 0.7.
     pub(crate) fn needs_rules_0_7(&self) -> bool {
-        matches!(self, Self::Post(post) if post.quote.is_some() || post.panel.is_some())
+        matches!(self, Self::Post(post) if post.extras.quote.is_some() || post.extras.panel.is_some())
             || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
     }
 
     /// Whether it needs version 0.8: a [late](ImportedPost::late) post, the preview of a link, a language, a logo, a status or sections.
     pub(crate) fn needs_rules_0_8(&self) -> bool {
-        matches!(self, Self::Post(post) if post.late || post.link_preview.is_some())
+        matches!(self, Self::Post(post) if post.late || post.extras.link_preview.is_some())
             || matches!(self, Self::Timer(_, timer) if timer.link_preview.is_some())
             || matches!(self, Self::Personal(..))
             || matches!(self, Self::Emoji(name, _) if name == crate::domain::emoji::LOGO)
@@ -297,12 +295,8 @@ pub(crate) struct ImportedPost {
     /// For a reply: whether its room shows it, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) in_room: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) quote: Option<Reference>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) panel: Option<Box<Panel>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) link_preview: Option<Box<LinkPreview>>,
+    #[serde(flatten)]
+    pub(crate) extras: Extras,
     /// Whether it brings a file that an earlier import of its post has lacked. Its key may lie within the [`Runs`], and never joins them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) late: bool,

@@ -116,11 +116,8 @@ pub(super) fn post(
             || context.pins.get(room).is_some_and(|it| it.contains(&id)),
         edited_ms: stamp(&message["edited"]["ts"]).map(|(_, time_ms)| time_ms),
         reactions: reactions(message, day, sink),
-        attachments: Vec::new(),
-        references: None,
-        panel: None,
-        link_preview: None,
         id,
+        ..Post::default()
     };
     for (file, found) in files {
         match found {

@@ -13,6 +13,7 @@ use crate::domain::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedQuote, ArchivedReferences, ArchivedRoom,
     ArchivedTimer, FORMER, Lacks,
 };
+use crate::domain::content::extras::Extras;
 use crate::domain::content::import::{Readers, RoomRights};
 use crate::domain::content::login::Passwords;
 use crate::domain::content::personal::Personal;
@@ -271,8 +272,8 @@ impl Archivist<'_> {
             size: it.upload.size,
             path: None,
         };
-        let link_picture = details.link_preview.as_ref().and_then(|preview| {
-            let (number, size) = (preview.picture?, self.0.files.file(preview.picture?)?.size);
+        let link_picture = details.extras.picture().and_then(|number| {
+            let size = self.0.files.file(number)?.size;
             Some(ArchivedFile { number, name: "link-preview".into(), size, path: None })
         });
         Ok(msg.or(tombstone.as_ref()).filter(|_| is_shown).map(|msg| ArchivedMessage {
@@ -289,8 +290,7 @@ impl Archivist<'_> {
             pinned: details.pinned,
             edited_ms: details.edited_ms,
             reactions: details.reactions,
-            panel: details.panel,
-            link_preview: details.link_preview.map(|preview| preview.with_picture(None).into()),
+            extras: Extras { quote: None, ..details.extras.with_picture(None) },
             link_picture,
             files: details.files.into_iter().map(file).collect(),
         }))

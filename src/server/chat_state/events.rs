@@ -159,7 +159,7 @@ impl<'a> Overview<'a> {
             groups,
             display_names: display_names.into_inner(),
             quotation: Quotations(self.0).seen_by(reader, said)?.summary(),
-            source: stored.panel.and_then(|panel| panel.source),
+            source: stored.extras.panel.and_then(|panel| panel.source),
         };
         Ok(Update { context: Some(context.into()), ..details })
     }

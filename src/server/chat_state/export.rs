@@ -40,10 +40,10 @@ impl Exporter<'_> {
                     write(json!({ "message": as_shown(&msg) }));
                     let read = || self.0.messages.details(room_id, msg.seq.unwrap_or_default());
                     let details = self.0.messages.cache().patiently(read).unwrap_or_default();
-                    if let Some(card) = details.link_preview {
+                    if let Some(card) = details.extras.link_preview {
                         write(json!({ "link_preview": { "room_id": room_id, "seq": msg.seq, "card": card } }));
                     }
-                    if let Some(panel) = details.panel {
+                    if let Some(panel) = details.extras.panel {
                         write(json!({ "controls": { "room_id": room_id, "seq": msg.seq, "panel": panel } }));
                     }
                 }

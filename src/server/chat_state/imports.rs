@@ -20,7 +20,7 @@ use super::messages::details::Details;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
+use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
@@ -338,6 +338,7 @@ impl Imports {
         let said = said.with_id(&id).in_room(&room.name);
         let (files, thread) =
             (editor.files.attach(editor.people, &said, seq)?, editor.join_thread(&said, seq, ms));
+        let extras = post.extras.valid().known_to(editor.now.rules.max(V0_7).since());
         let details = Details {
             files,
             thread: thread.as_ref().map(|it| it.root),
@@ -347,13 +348,7 @@ impl Imports {
                 && editor.messages.list_pin(editor.people, &said.room_id, seq).is_ok(),
             edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
             reactions: post.reactions,
-            quote: post.quote.map(Box::new),
-            panel: post.panel.filter(|panel| panel.check().is_ok()),
-            link_preview: (post.link_preview)
-                .filter(|preview| editor.now.has_rules(V0_8) && preview.check().is_ok())
-                .and_then(|preview| {
-                    editor.files.attach_preview(editor.people, (&said, seq), &preview)
-                }),
+            extras: editor.files.attach_picture(editor.people, (&said, seq), extras),
             imported: true,
             ..Details::default()
         };
@@ -511,7 +506,7 @@ fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> String {
     let files = (!files.is_empty()).then(|| format!("+roundtable/files={files}"));
     let in_room =
         root.filter(|_| post.in_room && now.has_rules(V0_4)).map(|_| ChatText::IN_ROOM.into());
-    let quote = post.quote.as_ref().map(|_| QUOTE_TAG.into());
+    let quote = post.extras.quote.as_ref().map(|_| QUOTE_TAG.into());
     let tags = &[reply, in_room, files, quote].into_iter().flatten().collect::<Vec<_>>().join(";");
     let kind = if post.action { TextKind::Action } else { TextKind::Words };
     ChatText { tags, kind, text: &post.text }.to_string()

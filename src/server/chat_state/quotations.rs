@@ -38,7 +38,7 @@ impl Quotations<'_> {
             return Ok(None);
         }
         let details = self.0.messages.details(&said.room_id, said.seq.unwrap_or_default())?;
-        Ok(Some(*details.quote.unwrap_or_default()))
+        Ok(Some(*details.extras.quote.unwrap_or_default()))
     }
 
     /// The reference with which to quote `said`. A forwarded message without a comment stands for its original.

@@ -48,7 +48,8 @@ pub(crate) const HELD_BACK: [&str; 1] =
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RulesVersion {
     #[default]
-    V0_2,
+    /// The number of each is the minor number of its release.
+    V0_2 = 2,
     /// Details of messages, and the rooms of accounts. They begin with the first [conversion](super::messages::Conversion).
     V0_3,
     V0_4,
@@ -76,7 +77,7 @@ impl RulesVersion {
 
     /// The first release that knows these rules.
     pub(crate) fn since(self) -> Release {
-        Release::of(self.oldest_reader())
+        Release(0, self as u16)
     }
 
     /// The type of the entry with which these rules begin.

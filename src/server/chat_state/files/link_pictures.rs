@@ -1,6 +1,7 @@
 //! The picture of a [link's preview](crate::domain::content::link_preview). It belongs to its message like any other file.
 
 use super::{Files, KnownFile, Owner, Waiting};
+use crate::domain::content::extras::Extras;
 use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::People;
@@ -17,29 +18,31 @@ impl Files {
         self.upload_of(people, user, preview.picture?).filter(|upload| !upload.holders.is_empty())
     }
 
-    /// Gives the CHAT `said` at `seq` the picture of `preview`, and returns the card to store. A card never makes its message fail.
-    pub(crate) fn attach_preview(
+    /// Gives the CHAT `said` at `seq` the picture of its card, and returns the `extras` to store. A card never makes its message fail.
+    pub(crate) fn attach_picture(
         &mut self,
         people: &People,
         (said, seq): (&Message, Index),
-        preview: &LinkPreview,
-    ) -> Option<Box<LinkPreview>> {
-        if !preview.is_linked_in(ChatText::parse(said.content.text()).text) {
-            return None;
-        }
-        let picture =
-            self.picture_of(people, &said.sender_id, preview).map(|upload| upload.shared.file);
+        mut extras: Extras,
+    ) -> Extras {
+        let text = || ChatText::parse(said.content.text()).text;
+        extras.link_preview.take_if(|preview| !preview.is_linked_in(text()));
+        let upload = extras.link_preview.as_ref();
+        let upload = upload.and_then(|preview| self.picture_of(people, &said.sender_id, preview));
+        let picture = upload.map(|upload| upload.shared.file);
         if let Some(number) = picture {
             let owner = Owner::Message(said.room_id.clone(), seq);
             let known = KnownFile::clone(&self.by_number[&number]);
             self.insert(number, KnownFile { owner, ..known }.into());
         }
-        Some(preview.with_picture(picture).into())
+        extras.with_picture(picture)
     }
 
     /// Removes the card from `details`, and its picture from the files.
     pub(crate) fn remove_preview(&mut self, details: &mut Details) {
-        if let Some(picture) = details.link_preview.take().and_then(|preview| preview.picture) {
+        if let Some(picture) =
+            details.extras.link_preview.take().and_then(|preview| preview.picture)
+        {
             self.remove(picture);
         }
     }

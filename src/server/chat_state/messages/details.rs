@@ -10,9 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
-use crate::domain::content::controls::Panel;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::quotation::Reference;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
 /// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
@@ -64,13 +62,8 @@ pub(crate) struct Details {
     pub(crate) reactions: Vec<Reaction>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<SharedFile>,
-    /// The message that it quotes. No UPDATE has this field, because a reference names a room.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) quote: Option<Box<Reference>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) panel: Option<Box<Panel>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) link_preview: Option<Box<LinkPreview>>,
+    #[serde(flatten)]
+    pub(crate) extras: Extras,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) imported: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -137,9 +130,7 @@ impl Details {
             edited_ms: None,
             reactions: Vec::new(),
             files: Vec::new(),
-            quote: None,
-            panel: None,
-            link_preview: None,
+            extras: Extras::default(),
             pinned: false,
             grouped: Vec::new(),
             ..self
@@ -169,9 +160,9 @@ impl Details {
             files,
             imported,
             pinned: self.pinned,
-            controls: self.panel.iter().flat_map(|panel| &panel.controls).cloned().collect(),
+            controls: self.extras.panel.iter().flat_map(|panel| &panel.controls).cloned().collect(),
             written_ms: self.written_ms,
-            link_preview: self.link_preview.clone(),
+            link_preview: self.extras.link_preview.clone(),
             in_room: self.in_room,
             ..Update::default()
         }

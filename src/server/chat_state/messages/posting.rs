@@ -1,13 +1,11 @@
 //! CHAT: a new message.
 
 use super::details::Details;
-use crate::domain::content::controls::Panel;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::quotation::Reference;
+use crate::domain::content::extras::Extras;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Effect, MessageEditor};
 
 impl MessageEditor<'_> {
@@ -16,15 +14,8 @@ impl MessageEditor<'_> {
         if let Err(denial) = self.rights().check_writing(id, &entry.sender_id, &entry.room_id) {
             return Effect::Refused(denial);
         }
-        let detached = self.now.has_rules(V0_7).then(|| Reference::detach(entry)).flatten();
-        let (shown, quote) =
-            detached.map(|(chat, quote)| (Entry::from(chat), quote.into())).unzip();
-        let entry = shown.as_ref().unwrap_or(entry);
-        let detached = self.now.has_rules(V0_7).then(|| Panel::detach(entry)).flatten();
-        let (shown, panel) = detached.map(|(chat, panel)| (Entry::from(chat), panel)).unzip();
-        let entry = shown.as_ref().unwrap_or(entry);
-        let detached = self.now.has_rules(V0_8).then(|| LinkPreview::detach(entry)).flatten();
-        let (shown, preview) = detached.map(|(chat, preview)| (Entry::from(chat), preview)).unzip();
+        let detached = Extras::detach(entry, self.now.rules.since());
+        let (shown, extras) = detached.map(|(chat, extras)| (Entry::from(chat), extras)).unzip();
         let entry = shown.as_ref().unwrap_or(entry);
         let has_details = self.now.has_rules(V0_3);
         let files =
@@ -39,10 +30,11 @@ impl MessageEditor<'_> {
             thread: thread.as_ref().map(|it| it.root),
             in_room,
             files,
-            quote,
-            panel,
-            link_preview: preview
-                .and_then(|preview| self.files.attach_preview(self.people, (entry, seq), &preview)),
+            extras: self.files.attach_picture(
+                self.people,
+                (entry, seq),
+                extras.unwrap_or_default(),
+            ),
             grouped: self.people.grouped_in(entry),
             ..Details::default()
         };

@@ -150,11 +150,13 @@ impl MessageEditor<'_> {
                 "an edit cannot change a topic, an invitation or the kind of a message",
             ));
         }
-        if new == old && panel == details.panel {
+        if new == old && panel == details.extras.panel {
             return Ok(false);
         }
-        let mut details = Details { edited_ms: Some(self.now.ms), panel, ..details };
-        if details.link_preview.as_ref().is_some_and(|preview| !preview.is_linked_in(&text)) {
+        let mut details = Details { edited_ms: Some(self.now.ms), ..details };
+        details.extras.panel = panel;
+        if details.extras.link_preview.as_ref().is_some_and(|preview| !preview.is_linked_in(&text))
+        {
             self.files.remove_preview(&mut details);
         }
         let former = [self.people.mentioned_in(&said), details.grouped.clone()].concat();
@@ -179,7 +181,7 @@ impl MessageEditor<'_> {
         mut details: Details,
         (index, seq): (Index, Index),
     ) -> bool {
-        if details.link_preview.is_none() {
+        if details.extras.link_preview.is_none() {
             return false;
         }
         self.files.remove_preview(&mut details);

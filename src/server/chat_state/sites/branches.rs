@@ -162,8 +162,8 @@ impl RowMarks {
                 let former = self.edited_ms;
                 self.edited_ms = former.max(other.edited_ms);
                 if former < other.edited_ms {
-                    self.panel.clone_from(&other.panel);
-                    self.link_preview.take_if(|_| other.link_preview.is_none());
+                    self.extras.panel.clone_from(&other.extras.panel);
+                    self.extras.link_preview.take_if(|_| other.extras.link_preview.is_none());
                 }
                 return former < other.edited_ms;
             }
@@ -211,11 +211,11 @@ impl Mirror<'_> {
             }
             // The other branch may have removed the card.
             (Body::Changed { cause: None, marks, .. }, Some(said))
-                if marks.link_preview.is_none() =>
+                if marks.extras.link_preview.is_none() =>
             {
                 let details = self.messages.details(room_id, row.target);
                 let mut present = RowMarks::from(details.expect("it is in the same row"));
-                if present.link_preview.take().is_some() {
+                if present.extras.link_preview.take().is_some() {
                     self.mirror_change(said, None, (present, None), Details::default());
                 }
             }

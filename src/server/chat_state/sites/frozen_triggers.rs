@@ -9,6 +9,16 @@ use super::{Change, SiteEntry, Sites};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state;
 
+impl Row {
+    fn has_panel(&self) -> bool {
+        matches!(&self.body, Body::Said { marks, .. } | Body::Changed { marks, .. } if marks.extras.panel.is_some())
+    }
+
+    fn has_link_preview(&self) -> bool {
+        matches!(&self.body, Body::Said { marks, .. } if marks.extras.link_preview.is_some())
+    }
+}
+
 impl SiteEntry {
     /// Whether version 0.5 would apply this entry in another way.
     pub(crate) fn needs_rules_0_6(&self, sites: &Sites) -> bool {
@@ -28,7 +38,7 @@ impl SiteEntry {
                     && *sites.directory.first() == sites.directory.own
             }
             Change::Request(request) => {
-                request.link_preview.is_some()
+                request.extras.link_preview.is_some()
                     || chat_state::Change::of(&request.entry).makes_private()
             }
             Change::Row(_, row) => row.has_link_preview(),
@@ -53,14 +63,14 @@ impl SiteEntry {
     pub(crate) fn needs_rules_0_7(&self, sites: &Sites) -> bool {
         let in_row = |row: &Row| {
             row.has_panel()
-                || matches!(&row.body, Body::Said { marks, .. } if marks.quote.is_some())
+                || matches!(&row.body, Body::Said { marks, .. } if marks.extras.quote.is_some())
         };
         match &self.change {
             Change::Row(_, row) => in_row(row),
             Change::Adopt(_, stray) => in_row(&stray.row),
             Change::Request(request) => {
-                request.quote.is_some()
-                    || request.panel.is_some()
+                request.extras.quote.is_some()
+                    || request.extras.panel.is_some()
                     || matches!(request.entry.kind(), Kind::Delete | Kind::Edit)
             }
             Change::Parcel(_) | Change::Turn(Turn::Move(..) | Turn::Remove(_)) => true,

@@ -14,9 +14,6 @@ use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::Kind;
-use crate::domain::content::controls::with_panel;
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Decoded, Denial, Effect, ReplicatedStorage};
 
 /// The most epochs of a sender that are remembered for a subject.
@@ -90,27 +87,16 @@ impl Intake {
 impl ReplicatedStorage {
     /// Judges the entry of another site, unless it is a repeat.
     pub(super) fn take_request(&mut self, request: RemoteRequest) {
-        let RemoteRequest { from, subject, number, seen, entry, is_firm, quote, .. } = &request;
+        let RemoteRequest { from, subject, number, seen, entry, is_firm, extras, files, .. } =
+            &request;
         if self.sites.intake.outcome(from, subject, *number).is_some()
             || !self.sites.is_in_charge(subject)
             || self.sites.standing == Standing::Removed
         {
             return;
         }
-        let mut entry = match quote {
-            Some(quote) if self.now.has_rules(V0_7) => quote.attach(entry.clone()),
-            _ => entry.clone(),
-        };
-        if request.panel.is_some() && entry.kind() == Kind::Chat && self.now.has_rules(V0_7) {
-            entry.content =
-                with_panel(entry.content.text(), request.panel.as_deref()).as_str().into();
-        }
-        if let Some(preview) = &request.link_preview
-            && entry.kind() == Kind::Chat
-            && self.now.has_rules(V0_8)
-        {
-            entry = FileCopy::renumbered(preview, &request.files).attach(entry);
-        }
+        let extras = extras.clone().known_to(self.now.rules.since());
+        let entry = extras.with_picture(FileCopy::picture_among(files)).attach(entry.clone());
         let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
         let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject)))
             || self.overtakes_removal(&entry)

@@ -15,7 +15,7 @@ use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::marks::notes::ALL_ROOMS;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
 use crate::server::chat_state::{Decoded, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -73,9 +73,7 @@ impl Mirror<'_> {
                 });
                 let details = Details {
                     files: FileCopy::named(files).cloned().collect(),
-                    link_preview: details
-                        .link_preview
-                        .map(|preview| FileCopy::renumbered(&preview, files).into()),
+                    extras: details.extras.with_picture(FileCopy::picture_among(files)),
                     ..details
                 };
                 self.store_copy(
@@ -149,11 +147,9 @@ impl Mirror<'_> {
         details: Details,
         marks: RowMarks,
     ) -> Details {
-        let RowMarks { edited_ms, mut reactions, pinned, grouped, quote, panel, link_preview } =
-            marks;
-        let link_preview = link_preview.filter(|_| self.now.has_rules(V0_8));
-        let panel = panel.filter(|_| self.now.has_rules(V0_7));
-        let quote = details.quote.or(quote).filter(|_| self.now.has_rules(V0_7));
+        let RowMarks { edited_ms, mut reactions, pinned, grouped, mut extras } = marks;
+        extras.quote = details.extras.quote.clone().or(extras.quote);
+        let extras = extras.known_to(self.now.rules.since());
         reactions.retain_mut(|reaction| {
             reaction
                 .by
@@ -164,7 +160,7 @@ impl Mirror<'_> {
         if pinned {
             self.messages.copy_pin(room_id, index);
         }
-        Details { grouped, edited_ms, reactions, quote, panel, link_preview, pinned, ..details }
+        Details { grouped, edited_ms, reactions, extras, pinned, ..details }
     }
 
     pub(super) fn mirror_change(
@@ -179,10 +175,10 @@ impl Mirror<'_> {
             let mut known = self.messages.details(room_id, index).expect(PREPARED);
             let grouped = std::mem::take(&mut known.grouped);
             // A change can only remove a card. The stored card has this site's number of the picture.
-            if marks.link_preview.is_none() {
+            if marks.extras.link_preview.is_none() {
                 self.files.remove_preview(&mut known);
             }
-            marks.link_preview = known.link_preview.take();
+            marks.extras.link_preview = known.extras.link_preview.take();
             let details = self.marked((room_id, index), known, marks);
             let (old, mut new) = (ChatText::parse(said.content.text()), said.clone());
             if let Some(text) = text.as_ref().filter(|it| *it != old.text) {

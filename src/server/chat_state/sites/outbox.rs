@@ -18,9 +18,7 @@ use super::views::{Router, Stamps};
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::controls::Panel;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::quotation::Reference;
+use crate::domain::content::extras::Extras;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Index, Kind, Message};
@@ -28,6 +26,7 @@ use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
+use crate::server::chat_state::upgrade::NEWEST;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
@@ -71,15 +70,9 @@ pub(crate) struct RemoteRequest {
     pub(crate) about: Option<Identity>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_firm: bool,
-    /// What a CHAT quotes. A home of version 0.6 would show a reference in `entry` to all readers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) quote: Option<Reference>,
-    /// The controls of a CHAT, for the same reason, or those of an EDIT.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) panel: Option<Box<Panel>>,
-    /// The card of a CHAT. A home of version 0.7 would pass its tag on to all readers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) link_preview: Option<Box<LinkPreview>>,
+    /// Those of a CHAT, or the controls of an EDIT. An older home would show their tags in `entry` to all readers.
+    #[serde(flatten)]
+    pub(super) extras: Extras,
 }
 
 impl Outbox {
@@ -153,15 +146,11 @@ impl Stamps<'_> {
                 entry.kind(),
                 Kind::Topic | Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room | Kind::Account
             );
-        let (shown, quote) = Reference::detach(entry).unzip();
-        let sent = shown.unwrap_or_else(|| Message::clone(entry));
-        let (sent, panel) = match (Panel::detach(&sent), entry.change()) {
-            (Some((shown, panel)), _) => (shown, Some(panel)),
-            (None, Change::Edit(edit)) => (sent, edit.panel.clone()),
-            (None, _) => (sent, None),
-        };
-        let (shown, link_preview) = LinkPreview::detach(&sent).unzip();
-        let sent = shown.unwrap_or(sent);
+        let (sent, mut extras) = Extras::detach(entry, NEWEST.since())
+            .unwrap_or_else(|| (Message::clone(entry), Extras::default()));
+        if let Change::Edit(edit) = entry.change() {
+            extras.panel.clone_from(&edit.panel);
+        }
         Ok(RemoteRequest {
             from: self.sites.directory.own.clone(),
             subject: subject.clone(),
@@ -176,9 +165,7 @@ impl Stamps<'_> {
             target: self.stamp_named_by(entry, entry.change())?,
             files: self.files.uploads_of(self.people, entry),
             entry: Message { seq: None, term: None, position: None, ..sent },
-            quote,
-            panel,
-            link_preview,
+            extras,
         })
     }
 

@@ -33,9 +33,9 @@ pub(crate) struct FileCopy {
 }
 
 impl FileCopy {
-    /// `preview` with the number that its picture has among `files`.
-    pub(super) fn renumbered(preview: &LinkPreview, files: &[Self]) -> LinkPreview {
-        preview.with_picture(files.iter().find(|file| file.is_of_link).map(|file| file.shared.file))
+    /// The number that the picture of a link has among `files`.
+    pub(super) fn picture_among(files: &[Self]) -> Option<Index> {
+        files.iter().find(|file| file.is_of_link).map(|file| file.shared.file)
     }
 
     /// Those of `files` that their message lists.

@@ -9,9 +9,7 @@ use super::directory::Class;
 use super::references::FileCopy;
 use super::views::Stamps;
 use super::{Sites, Stamp};
-use crate::domain::content::controls::Panel;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::quotation::Reference;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message};
@@ -69,19 +67,13 @@ pub(crate) struct RowMarks {
     pub(super) pinned: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) grouped: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) quote: Option<Box<Reference>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) panel: Option<Box<Panel>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) link_preview: Option<Box<LinkPreview>>,
+    #[serde(flatten)]
+    pub(super) extras: Extras,
 }
 
 impl From<Details> for RowMarks {
-    fn from(
-        Details { edited_ms, reactions, pinned, grouped, quote, panel, link_preview, .. }: Details,
-    ) -> Self {
-        Self { edited_ms, reactions, pinned, grouped, quote, panel, link_preview }
+    fn from(Details { edited_ms, reactions, pinned, grouped, extras, .. }: Details) -> Self {
+        Self { edited_ms, reactions, pinned, grouped, extras }
     }
 }
 
@@ -90,14 +82,6 @@ impl Row {
     pub(crate) fn continues(&self, last: Stamp, sites: &Sites) -> bool {
         // A stamp in between is that of another branch.
         (self.after..self.stamp).contains(&last) && (self.after == last || !sites.has_rules(V0_5))
-    }
-
-    pub(super) fn has_panel(&self) -> bool {
-        matches!(&self.body, Body::Said { marks, .. } | Body::Changed { marks, .. } if marks.panel.is_some())
-    }
-
-    pub(super) fn has_link_preview(&self) -> bool {
-        matches!(&self.body, Body::Said { marks, .. } if marks.link_preview.is_some())
     }
 
     /// Its text, and its approximate size in bytes.
@@ -111,8 +95,7 @@ impl Row {
             text,
             text.len()
                 + 32 * marks.grouped.len()
-                + marks.panel.as_deref().map_or(0, Panel::bytes)
-                + marks.link_preview.as_deref().map_or(0, LinkPreview::bytes)
+                + marks.extras.bytes()
                 + marks.reactions.iter().map(|it| 32 * it.by.len()).sum::<usize>(),
         )
     }
@@ -259,10 +242,7 @@ impl Stamps<'_> {
             details.origin.map_or(own, |Origin { ms, imported, .. }| (ms, imported));
         let (msg, files) = (
             Message { seq: None, term: None, timestamp, ..msg }.into(),
-            self.files.copies_of(
-                details.link_preview.as_ref().and_then(|preview| preview.picture),
-                &details.files,
-            ),
+            self.files.copies_of(details.extras.picture(), &details.files),
         );
         Body::Said { msg, is_imported, marks: details.into(), files }
     }

@@ -98,7 +98,7 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
     let read = || {
         messages
             .message(room_id, index)
-            .and_then(|said| Ok(said.zip(messages.details(room_id, index)?.panel)))
+            .and_then(|said| Ok(said.zip(messages.details(room_id, index)?.extras.panel)))
     };
     let stored = may_read.then(read).transpose().map_err(|_| engine.wait_as_current(request))?;
     let found = stored.flatten().and_then(|(said, panel)| {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency, must_all_run};
 use crate::domain::content::controls::Panel;
-use crate::domain::content::link_preview::LinkPreview;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
@@ -13,7 +13,7 @@ use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
 use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
@@ -165,12 +165,9 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         done.send_updates(engine, core, updates.unwrap_or_default());
     }
     if let Some(frames) = done.frames_for_room(engine, core) {
-        let detached = Reference::detach(entry);
+        // No reader may get a reference, whatever the rules are.
+        let detached = Extras::detach(entry, engine.storage.now.rules.max(V0_7).since());
         let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
-        let detached = Panel::detach(shown);
-        let shown = detached.as_ref().map_or(shown, |(shown, _)| shown);
-        let detached = LinkPreview::detach(shown).filter(|_| engine.storage.now.has_rules(V0_8));
-        let shown = detached.as_ref().map_or(shown, |(shown, _)| shown);
         frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
     }
 }
