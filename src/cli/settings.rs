@@ -186,6 +186,9 @@ struct Line<'a> {
     servers: Vec<&'a str>,
     /// The machines whose own value it replaces, by that value.
     overrides: BTreeMap<&'a str, Vec<&'a str>>,
+    /// Why it is not in force.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    overruled: Option<&'a str>,
 }
 
 /// Prints the settings with these `names`, or all. One in which the servers differ has several lines.
@@ -206,6 +209,7 @@ fn print(reports: &[(NodeId, Report)], names: &[String], format: Format) {
                     source,
                     servers: Vec::new(),
                     overrides: BTreeMap::new(),
+                    overruled: row.overruled.as_deref(),
                 });
                 lines.len() - 1
             });
@@ -219,7 +223,7 @@ fn print(reports: &[(NodeId, Report)], names: &[String], format: Format) {
         return lines.iter().for_each(|it| show!("{}", json_line(it)));
     }
     let mut rows = vec![["SETTING", "VALUE", "FROM"].map(String::from)];
-    for Line { name, value, source, servers, overrides } in lines {
+    for Line { name, value, source, servers, overrides, overruled } in lines {
         let mut from = vec![match source {
             Source::Machine => format!("machine {}", servers.join(", ")),
             _ if servers.len() < reports.len() => format!("{source}, on {}", servers.join(", ")),
@@ -228,6 +232,7 @@ fn print(reports: &[(NodeId, Report)], names: &[String], format: Format) {
         from.extend(
             overrides.iter().map(|(own, nodes)| format!("overrides {own} on {}", nodes.join(", "))),
         );
+        from.extend(overruled.map(|reason| format!("not in force, because {reason}")));
         rows.push([name.into(), value.into(), from.join("; ")]);
     }
     show!("{}", visible_lines(&columns(&rows)));

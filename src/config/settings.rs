@@ -239,7 +239,7 @@ pub struct Tuning {
     /// History to keep: a size (1GiB), an age (30d) or everything; the design ring always keeps everything
     #[arg(long, value_name = "HOW_MUCH", default_value = "everything", value_parser = retain)]
     pub retain: Retain,
-    /// Rooms that keep their messages for a shorter time, such as lobby=7d (designs sequencer and raft)
+    /// Rooms with a retention of their own, such as lobby=7d or legal=forever (designs sequencer and raft)
     #[arg(long, value_name = "ROOM=AGE,…", value_delimiter = ',', value_parser = room_age)]
     pub retain_room: Vec<RoomAge>,
     /// Maximum time for which deleted texts stay on the disk (designs sequencer and raft) [default: 7d]

@@ -78,7 +78,7 @@ impl Report {
         let is_above = |limit_ms: &u64| age_ms > *limit_ms;
         let what = if ages.of_rooms.get(room).is_some_and(is_above) {
             "messages that `retain-room` deletes at once, because it goes by their original time"
-        } else if ages.of_chat.as_ref().is_some_and(is_above) {
+        } else if !ages.of_rooms.contains_key(room) && ages.of_chat.as_ref().is_some_and(is_above) {
             "messages that `retain` deletes when this import has reached that age"
         } else {
             return;

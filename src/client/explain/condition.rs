@@ -62,6 +62,7 @@ pub(crate) enum Condition {
     SettingsDiffer,
     SettingsWait,
     SettingUnusable,
+    SettingOverruled,
     RetentionUnknown,
     RetentionOfFormerSite,
     BucketUnusable,

@@ -54,6 +54,7 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
             ));
         }
     }
+    findings.extend(overruled(&reports));
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
     if reports.values().any(|report| report.has_lost_backups)
@@ -111,6 +112,27 @@ fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<NamedF
         }
         _ => Condition::SettingsDiffer.note(what, &remedy),
     })
+}
+
+/// One finding for each reason.
+fn overruled(reports: &BTreeMap<&NodeId, &Report>) -> Vec<NamedFinding> {
+    let mut by_reason = BTreeMap::<&String, BTreeSet<&str>>::new();
+    for row in reports.values().flat_map(|report| &report.rows) {
+        if let Some(reason) = &row.overruled {
+            by_reason.entry(reason).or_default().insert(&row.name);
+        }
+    }
+    let finding = |(reason, names): (&String, BTreeSet<&str>)| {
+        let remedy = if names.contains("retain-room") {
+            "To keep these rooms' messages: roundtable upgrade finish"
+        } else {
+            "Change one of these settings with roundtable settings, or unset the one that you do not need."
+        };
+        let names = Vec::from_iter(names).join(", ");
+        Condition::SettingOverruled
+            .note(format!("Not in force: {names}, because {reason}."), remedy)
+    };
+    by_reason.into_iter().map(finding).collect()
 }
 
 /// The rooms to which this site's retention does not apply.

@@ -171,6 +171,9 @@ pub(crate) struct Row {
     /// The machine's own value, if the chat's replaces it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) overrides: Option<String>,
+    /// Why this value is not in force, or only in part: a clause that names another setting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) overruled: Option<String>,
     /// The value that the chat had before it was restored, and its id then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) waits: Option<(String, ClusterId)>,

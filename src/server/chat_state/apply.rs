@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::effect::noted;
 use super::firing::is_fired;
 use super::messages::Conversion;
-use super::messages::dropped::{RETENTION_ID, needs_of_forgetting};
+use super::messages::dropped::{Forgetting, RETENTION_ID, needs_of_forgetting};
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8, V0_9};
 use super::{Change, Decoded, Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::content::TopicChange;
 use crate::domain::mentions::HERE;
@@ -28,7 +28,7 @@ impl ReplicatedStorage {
             C::Delete(deletion) => self.messages.needs_of_deletion(&self.people, entry, deletion),
             C::Erase(Erase::Message(index)) => Some(Needs::Entry(*index)),
             C::Erase(Erase::Old(forget)) => Some(needs_of_forgetting(forget, seq)),
-            C::Forget(forget) => {
+            C::Forget(Forgetting { forget, .. }) => {
                 return self.messages.prepare(None, needs_of_forgetting(forget, seq));
             }
             C::Import(item) => return self.imports.prepare_import(&self.messages, item),
@@ -155,8 +155,10 @@ impl ReplicatedStorage {
             C::Pin(pin) => {
                 self.of_account(entry, |state, id| state.edit_messages().pin(entry, pin, id))
             }
-            C::Forget(forget) => self.drop_old(entry, None, forget),
-            C::Erase(Erase::Old(forget)) => self.drop_old(entry, Some(&entry.room_id), forget),
+            C::Forget(Forgetting { forget, spared }) => self.drop_old(entry, None, forget, spared),
+            C::Erase(Erase::Old(forget)) => {
+                self.drop_old(entry, Some(&entry.room_id), forget, [].into())
+            }
             C::Erase(Erase::Message(index)) => self
                 .messages
                 .delete(&entry.room_id, index, seq)
@@ -266,14 +268,21 @@ impl ReplicatedStorage {
         })
     }
 
-    /// Applies the FORGET or ERASE that drops the old messages of `room_id`, or of all rooms that have brought no retention.
-    fn drop_old(&mut self, entry: &Message, room_id: Option<&str>, forget: Forget) -> Effect {
+    /// Applies the ERASE that drops the old messages of `room_id`, or the FORGET for all rooms that are not `spared`, and have brought no retention.
+    fn drop_old(
+        &mut self,
+        entry: &Message,
+        room_id: Option<&str>,
+        forget: Forget,
+        mut spared: BTreeSet<String>,
+    ) -> Effect {
         let (seq, before) = (self.now.index, self.messages.count_messages());
-        let effect = if room_id.is_none() && !self.settings.retentions.is_empty() {
-            let spared = self.settings.retentions.clone();
-            self.edit_messages().forget_all_but(&spared, forget, seq)
-        } else {
+        spared.retain(|_| self.now.has_rules(V0_9));
+        spared.extend(self.settings.retentions.keys().filter(|_| room_id.is_none()).cloned());
+        let effect = if spared.is_empty() {
             self.edit_messages().forget(room_id, forget, seq)
+        } else {
+            self.edit_messages().forget_where(|room_id| !spared.contains(room_id), forget, seq)
         };
         if entry.message_id == RETENTION_ID {
             let deleted = before.saturating_sub(self.messages.count_messages());

@@ -20,7 +20,7 @@ use super::certificates::CertificateEntry;
 use super::enrolment::EnrolEntry;
 use super::files::Reservation;
 use super::mail::MailEntry;
-use super::messages::dropped::EraseReactions;
+use super::messages::dropped::{EraseReactions, Forgetting};
 use super::push::PushEntry;
 use super::settings::SettingsEntry;
 use super::sites::SiteEntry;
@@ -36,7 +36,7 @@ use crate::domain::content::{
     Away, Create, Deletion, Entrance, FileNumber, FileSynced, Follow, Invite, Kick, Mode, Naming,
     NewName, Presence, React, ReadMarker, ReadThread, Registration, TermStart, TopicChange,
 };
-use crate::domain::raft_content::{Erase, Forget};
+use crate::domain::raft_content::Erase;
 use crate::domain::{Entry, Kind, Message};
 
 /// What an entry asks of the state. The sender, the session and the room are fields of the entry.
@@ -48,7 +48,7 @@ pub(crate) enum Change {
     Edit(Revision),
     React(React),
     Pin(Pin),
-    Forget(Forget),
+    Forget(Forgetting),
     Erase(Erase),
     EraseReactions(EraseReactions),
     Import(ImportItem),

@@ -74,19 +74,37 @@ pub fn parse_age(text: &str) -> Result<Duration, String> {
 pub struct RoomAge {
     /// The room.
     pub room_id: Name,
-    /// Older messages are dropped.
+    /// Older messages are dropped. `Duration::MAX` keeps them for ever.
     pub age: Duration,
+}
+
+/// The age of a room that keeps all its messages.
+const FOREVER: &str = "forever";
+
+impl RoomAge {
+    pub(crate) fn is_forever(&self) -> bool {
+        self.age == Duration::MAX
+    }
+
+    /// Such as `lobby=7d`. It parses to the same value.
+    pub(crate) fn text(&self) -> String {
+        let age =
+            if self.is_forever() { FOREVER.into() } else { Retain::Age(self.age).to_string() };
+        format!("{}={age}", self.room_id)
+    }
 }
 
 impl FromStr for RoomAge {
     type Err = String;
 
-    /// Parses `lobby=7d`.
+    /// Parses `lobby=7d` or `legal=forever`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (name, age) = text.split_once('=').ok_or("give a room and a time, such as lobby=7d")?;
         let room_id =
             input::name::room(name).map_err(|fault| format!("the name {name:?} {fault}"))?;
-        Ok(Self { room_id, age: parse_age(age)? })
+        let is_forever = [FOREVER, "for ever", "everything"].contains(&&*keyword(age));
+        let age = if is_forever { Duration::MAX } else { parse_age(age)? };
+        Ok(Self { room_id, age })
     }
 }
 

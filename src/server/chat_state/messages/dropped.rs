@@ -1,17 +1,28 @@
 //! FORGET and ERASE: messages that are dropped because they are old, or deleted because their account was removed.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::details::Details;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Message};
-use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::store::{MessageStore, Needs};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_9};
 use crate::server::chat_state::{Change, Effect, MessageEditor};
 
 /// The id of a FORGET or ERASE that gets a record in the audit trail. The entries of older leaders have no id, and no record.
 pub(crate) const RETENTION_ID: &str = "retention";
+
+/// FORGET. The released [`Forget`] has no field for the rooms that keep their messages longer than the chat.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Forgetting {
+    #[serde(flatten)]
+    pub(crate) forget: Forget,
+    /// Under the rules of version 0.9: those rooms. The entry names them, because a machine's flags are not replicated.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) spared: BTreeSet<String>,
+}
 
 /// The old messages that `entry` drops, and their room; no room means all rooms.
 pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
@@ -21,7 +32,10 @@ pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
 impl Change {
     /// The same for this change in `room_id`.
     pub(crate) fn dropped<'a>(&self, room_id: &'a str) -> Option<(Option<&'a str>, Forget)> {
-        let (Self::Forget(forget) | Self::Erase(Erase::Old(forget))) = self else { return None };
+        let (Self::Forget(Forgetting { forget, .. }) | Self::Erase(Erase::Old(forget))) = self
+        else {
+            return None;
+        };
         Some((matches!(self, Self::Erase(_)).then_some(room_id), forget.clone()))
     }
 }
@@ -42,13 +56,18 @@ pub(crate) struct EraseReactions {
 }
 
 impl super::MessageStorage {
-    /// Like [`forget`](MessageStore::forget) for all rooms, but only in those that `is_dropped` chooses.
-    fn forget_where(&mut self, is_dropped: impl Fn(&str) -> bool, seq: Index) {
-        for room_id in self.rooms.keys().filter(|id| is_dropped(id)).cloned().collect::<Vec<_>>() {
+    /// Like [`forget`](MessageStore::forget) for all rooms, but only in those that `is_dropped` chooses. If it `keeps_times`, a
+    /// search by date still finds the old messages of the other rooms.
+    fn forget_where(&mut self, is_dropped: impl Fn(&str) -> bool, seq: Index, keeps_times: bool) {
+        let (dropped, spared): (Vec<_>, Vec<_>) =
+            self.rooms.keys().cloned().partition(|room_id| is_dropped(room_id));
+        for room_id in dropped {
             self.change(&room_id, |room| room.forget_up_to(seq));
         }
-        self.times.forget_up_to(seq);
-        self.cache.pin(std::collections::BTreeSet::new());
+        let kept_after = spared.iter().filter(|_| keeps_times).map(|id| self.forgotten_in(id));
+        self.times.forget_up_to(kept_after.fold(seq, Index::min));
+        self.times.ignore_sizes_up_to(seq);
+        self.cache.pin(BTreeSet::new());
     }
 }
 
@@ -61,16 +80,15 @@ impl MessageEditor<'_> {
         Effect::Nothing
     }
 
-    /// Applies the FORGET at `seq` to all rooms but the `spared` ones.
-    pub(crate) fn forget_all_but(
+    /// Applies the FORGET at `seq` to the rooms that `is_dropped` chooses.
+    pub(crate) fn forget_where(
         &mut self,
-        spared: &Retentions,
+        is_dropped: impl Fn(&str) -> bool + Copy,
         forget: Forget,
         seq: Index,
     ) -> Effect {
-        let (up_to, is_dropped) =
-            (forget.up_to.min(seq), |room_id: &str| !spared.contains_key(room_id));
-        self.messages.forget_where(is_dropped, up_to);
+        let up_to = forget.up_to.min(seq);
+        self.messages.forget_where(is_dropped, up_to, self.now.has_rules(V0_9));
         self.files.drop_messages_where(is_dropped, 0, up_to);
         self.messages.forgotten_ms = self.messages.forgotten_ms.max(forget.until_ms);
         Effect::Nothing

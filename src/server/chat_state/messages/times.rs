@@ -167,8 +167,13 @@ impl Times {
 
     /// Removes the indexes up to `seq`.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
-        let dropped = self.up_to(seq).bytes;
+        self.ignore_sizes_up_to(seq);
         self.0.retain(|mark| mark.seq > seq);
+    }
+
+    /// The messages up to `seq` no longer count for the size, but keep their times.
+    pub(super) fn ignore_sizes_up_to(&mut self, seq: Index) {
+        let dropped = self.up_to(seq).bytes;
         self.0.iter_mut().for_each(|mark| mark.bytes = mark.bytes.saturating_sub(dropped));
     }
 }

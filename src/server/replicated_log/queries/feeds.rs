@@ -180,20 +180,21 @@ impl LogEngine {
         self.own_entries.retain(|key, _| stays(key));
     }
 
-    /// The messages up to `up_to` are about to be dropped, in the room `only` or in all rooms. Sessions that are still being sent
+    /// The messages up to `up_to` are about to be dropped, in the rooms that `is_dropped` chooses. Sessions that are still being sent
     /// some of them are disconnected. They learn on return where the history begins.
     pub(crate) fn end_replays_that_lose(
         &mut self,
         core: &mut Core,
-        only: Option<&str>,
+        is_dropped: impl Fn(&str) -> bool,
         up_to: Index,
         step: &Step,
     ) {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
             let mut rooms = rooms_to_replay(&self.storage, session, room_id, replay.read);
-            only.is_none_or(|only| only == room_id)
-                && rooms
-                    .any(|room_id| self.storage.messages.would_discard(room_id, replay.read, up_to))
+            rooms.any(|room_id| {
+                is_dropped(room_id)
+                    && self.storage.messages.would_discard(room_id, replay.read, up_to)
+            })
         };
         let behind = self.feeds.replays.iter().filter(loses);
         let behind = core.conns_of(behind.map(|((session, _), _)| session));

@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use super::{Rules, choices, cluster_of, consequences, follow, keepers, push, report, values_of};
+use super::{
+    Rules, choices, cluster_of, consequences, follow, keepers, overruled, push, report, values_of,
+};
 use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::content::plan::Intent;
 use crate::domain::content::resolve::{Prefer, Sought};
@@ -18,10 +20,10 @@ use crate::server::chat_state;
 use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_9};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::LogEngine;
-use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run};
+use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_rules};
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::queries::names::meaning;
 use crate::server::replicated_log::upkeep::retention::{count_dropped, spares_imported};
@@ -105,6 +107,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut all = choices(engine);
     all.extend(chosen.clone());
     let values = values_of(all, cluster_of(engine, core));
+    if let Some(item) = overruled::new_longer_room(engine, core, &values) {
+        must_have_rules(V0_9, &format!("retain-room {item}"), &engine.storage, msg)?;
+    }
     compare(engine, core, &values, &mut checked).map_err(refuse)?;
     let trials = &mut engine.services.settings.trials;
     let Some(outcome) = outcome_of(trials, &asked, &values, &checked.changes) else {
@@ -276,6 +281,13 @@ fn compare(
         return Err("a chat with sites takes no guests".into());
     }
     consequences::add(&old, &new, checked)?;
+    let known = overruled::reasons(engine, core, &settings.values);
+    for (name, reason) in overruled::reasons(engine, core, values) {
+        // The command's table shows that for the settings that it names.
+        if !known.contains_key(&name) && !checked.changes.contains(&name) {
+            checked.notes.push(format!("{name} is then not in force, because {reason}."));
+        }
+    }
     if !engine.storage.sites.is_empty() && checked.changes.iter().any(|name| is_of_logins(name)) {
         checked.notes.push("Rules for logins apply at all sites.".into());
     }

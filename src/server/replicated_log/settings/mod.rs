@@ -20,12 +20,14 @@ use crate::domain::content::settings::{
 use crate::domain::{ClusterId, Index, Kind, Message, NodeId};
 use crate::server::chat_state::settings::Choices;
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
 mod change;
 mod consequences;
 mod mail;
+mod overruled;
 pub(crate) mod push;
 mod rules;
 
@@ -150,7 +152,13 @@ pub(super) fn keepers(engine: &LogEngine, core: &Core, values: &Values) -> Vec<R
     let others = members.voters.iter().chain(learners).filter(|id| **id != core.server_id);
     let others =
         others.map(|id| settings.heard.get(id).into_iter().fold(Rules::default(), Rules::with));
-    others.chain([settings.own(core)]).map(|it| it.with(values)).collect()
+    let spares_rooms = engine.storage.now.has_rules(V0_9);
+    let all = others.chain([settings.own(core)]);
+    all.map(|mut rules| {
+        rules.spares_rooms = spares_rooms;
+        rules.with(values)
+    })
+    .collect()
 }
 
 /// The greatest `--backup-keep` of the other voters that back up to the same place. 0 if the chat has a value of its own.
@@ -181,6 +189,7 @@ fn expects_backups(engine: &LogEngine) -> bool {
 /// Each setting, and where its value comes from.
 pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
     let settings = &engine.services.settings;
+    let overruled = overruled::reasons(engine, core, &settings.values);
     let row = |[name, own, default]: [String; 3]| {
         if name == PUSH
             && let waits @ Some(_) = push::inherited(engine, core)
@@ -190,6 +199,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
                 value: "no".into(),
                 source: Source::Default,
                 overrides: None,
+                overruled: None,
                 waits,
             };
         }
@@ -206,7 +216,8 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
         let waiting = waiting.and_then(|it| it.text.as_ref().filter(|it| it.0 != own).zip(it.of));
         let waits = waiting.map(|(text, of)| (shown(&text.0), of));
         let overrides = (own != default && own != *value).then(|| shown(&own));
-        Row { value: shown(value), source, overrides, waits, name }
+        let overruled = overruled.get(&name).cloned();
+        Row { value: shown(value), source, overrides, overruled, waits, name }
     };
     let rows: Vec<Row> = settings.rows(core).into_iter().map(row).collect();
     let needs_others = engine.log.leader().as_ref() == Some(&core.server_id)

@@ -22,6 +22,8 @@ pub(crate) struct Rules {
     pub(super) passwords: Passwords,
     pub(crate) retain: Retain,
     pub(crate) retain_rooms: Vec<RoomAge>,
+    /// Whether `retain` spares the rooms in `retain_rooms`, as it does under the rules of version 0.9. Otherwise the shorter one counts.
+    pub(super) spares_rooms: bool,
     erase_within: Duration,
     limits: ClientLimits,
     file_bytes_max: u64,
@@ -40,6 +42,7 @@ impl Default for Rules {
             passwords: Passwords::Yes,
             retain: Retain::Everything,
             retain_rooms: Vec::new(),
+            spares_rooms: false,
             erase_within: ERASE_WITHIN,
             limits: ClientLimits::default(),
             file_bytes_max: FILE_BYTES_MAX,
@@ -66,6 +69,7 @@ impl Rules {
             passwords: settings.passwords,
             retain: config.retain,
             retain_rooms: config.retain_rooms.clone(),
+            spares_rooms: false,
             erase_within: config.erase_within,
             limits: config.limits,
             file_bytes_max: settings.file_bytes_max,
@@ -142,8 +146,7 @@ impl Rules {
     pub(crate) fn texts(&self) -> Vec<(&'static str, String)> {
         let (bytes, age) = (|it| Retain::Bytes(it).to_string(), |it| Retain::Age(it).to_string());
         let or_none = |text: Option<String>| text.unwrap_or_else(|| NONE.into());
-        let mut rooms: Vec<_> =
-            self.retain_rooms.iter().map(|it| format!("{}={}", it.room_id, age(it.age))).collect();
+        let mut rooms: Vec<_> = self.retain_rooms.iter().map(RoomAge::text).collect();
         rooms.sort();
         [
             ("chat-url", or_none(self.chat_url.clone())),
@@ -179,8 +182,26 @@ impl Rules {
     /// The age at which the messages of `room_id` go.
     pub(crate) fn age_in(&self, room_id: &str) -> Option<Duration> {
         let of_all = if let Retain::Age(age) = self.retain { Some(age) } else { None };
-        let of_room = self.retain_rooms.iter().filter(|it| *it.room_id == *room_id);
-        of_room.map(|it| it.age).chain(of_all).min()
+        let of_room = self.retain_rooms.iter().filter(|named| *named.room_id == *room_id);
+        of_room.map(|named| named.age).chain(of_all.filter(|_| !self.spares(room_id))).min()
+    }
+
+    /// The rooms whose messages `retain` could delete before their own age.
+    pub(super) fn longer_rooms(&self) -> impl Iterator<Item = &RoomAge> {
+        self.retain_rooms.iter().filter(|named| match self.retain {
+            Retain::Everything => false,
+            Retain::Bytes(_) => true,
+            Retain::Age(age) => named.age > age,
+        })
+    }
+
+    /// The rooms that `retain` leaves alone.
+    pub(crate) fn spared_rooms(&self) -> impl Iterator<Item = &str> {
+        self.longer_rooms().filter(|_| self.spares_rooms).map(|named| &*named.room_id)
+    }
+
+    pub(crate) fn spares(&self, room_id: &str) -> bool {
+        self.spared_rooms().any(|spared| spared == room_id)
     }
 
     /// For the fuzzer: whatever a setting accepts is stored as a text that means the same.
@@ -206,7 +227,7 @@ mod tests {
 
     #[test]
     fn each_rule_can_be_set_and_is_stored_in_one_spelling() {
-        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No";
+        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,z=Forever|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No";
         let (mut rules, defaults) = (Rules::default(), Rules::default().texts());
         for ((name, default), text) in defaults.into_iter().zip(typed.split('|')) {
             rules.set(name, text).unwrap();
@@ -214,7 +235,9 @@ mod tests {
             assert!(rules.set(name, "?").is_err(), "{name}");
             [text, &default].into_iter().for_each(Rules::play);
         }
-        assert_eq!(rules.text("retain-room").unwrap(), "a=1d,b=7d");
+        assert_eq!(rules.text("retain-room").unwrap(), "a=1d,b=7d,z=forever");
         assert_eq!(["b", "c"].map(|it| rules.age_in(it).unwrap().as_secs() / 86_400), [7, 30]);
+        assert_eq!(rules.age_in("z"), rules.age_in("c"));
+        assert_eq!(Rules { spares_rooms: true, ..rules }.age_in("z"), Some(Duration::MAX));
     }
 }

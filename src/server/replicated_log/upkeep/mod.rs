@@ -72,6 +72,7 @@ pub(super) struct Upkeep {
     trial_entry: Index,
     /// When to look for old messages next (`--retain`).
     forget_at: Option<Instant>,
+    last_forget: retention::LastForget,
     /// When to compare the clients here with the log next.
     correct_at: Option<Instant>,
     /// The wall time of the last look for silent sessions.
@@ -221,7 +222,7 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
-        self.upkeep.trial_entry = 0;
+        (self.upkeep.trial_entry, self.upkeep.last_forget) = Default::default();
         check_ready(&self.storage, &self.log, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));

@@ -9,8 +9,9 @@
 //! So the messages that are kept are a part of the replicated state, and equal on all servers. Sessions and accounts
 //! stay. If the machines differ, the leader drops only what [all of them](crate::server::replicated_log::settings) would drop.
 //!
-//! `--retain-room` gives a room a shorter age. The leader then appends an ERASE, which is a FORGET for one room. It does the same for a
-//! room that has [brought its retention](crate::server::chat_state::retention) from another site.
+//! `--retain-room` gives a room an age of its own. The leader then appends an ERASE, which is a FORGET for one room. It does the same for a
+//! room that has [brought its retention](crate::server::chat_state::retention) from another site. Under the rules of version 0.9,
+//! a FORGET names the rooms with a longer retention, and leaves them alone.
 //!
 //! The age of a message depends on the log alone: the log time minus its own. For a day after a [jump](super::clocks) ahead, the time
 //! before the jump counts instead.
@@ -18,20 +19,21 @@
 //! Price: dropping makes a block of each room anew. So it waits until it is worth the cost: up to an eighth more is kept than requested, but
 //! no message for more than a period beyond its age. With `--retain`, add an 8,000th of the time that the history covers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::clocks::Clocks;
 use super::erasure::{erase_entry, period_ms, period_of};
 use super::{Appender, LogEngine};
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::import::Ages;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
-use crate::server::chat_state::messages::dropped::RETENTION_ID;
+use crate::server::chat_state::messages::dropped::{Forgetting, RETENTION_ID};
 use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
-use crate::server::chat_state::{Decoded, Overview, ReplicatedStorage};
+use crate::server::chat_state::{Change, Decoded, Overview, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::{Rules, keepers};
 use crate::server::settings::{NodeConfig, Retain};
@@ -40,10 +42,22 @@ use crate::server::step::Step;
 /// The most rooms whose messages are counted in one step. Each may need a block from the disk.
 const COUNTED_ROOMS: usize = 64;
 
+/// Leader: its last FORGET. The times of a spared room's messages stay, so the history does not show how far a FORGET has gone.
+#[derive(Debug, Default)]
+pub(super) struct LastForget {
+    up_to: Index,
+    /// The version of the settings, and the rooms that they have spared. After a change, such a room may have overdue messages.
+    settings: (Index, BTreeSet<String>),
+}
+
 /// Before `entry` drops messages: ends the replays that would lose them.
 pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Decoded, step: &Step) {
-    if let Some((room_id, forget)) = entry.change().dropped(&entry.room_id) {
-        engine.end_replays_that_lose(core, room_id, forget.up_to, step);
+    if let Some((only, forget)) = entry.change().dropped(&entry.room_id) {
+        let is_dropped = |room_id: &str| match entry.change() {
+            Change::Forget(forgetting) => !forgetting.spared.contains(room_id),
+            _ => only == Some(room_id),
+        };
+        engine.end_replays_that_lose(core, is_dropped, forget.up_to, step);
     }
 }
 
@@ -76,12 +90,7 @@ impl LogEngine {
         if !has_limit || self.storage.sites.is_receiving() {
             return;
         }
-        let each =
-            all.iter().map(|it| to_forget(&self.storage, &self.clocks, it.retain, config, step));
-        if let Some(forget) = each.min_by_key(|it| it.as_ref().map(|it| it.up_to)).flatten() {
-            let entry = Message::of(Kind::Forget, me).with_id(RETENTION_ID).with_content(&forget);
-            self.appender().append_own(entry, step);
-        }
+        self.forget_in_all_rooms(&all, core, step);
         for (room_id, age) in ages {
             if let Some(forget) =
                 to_forget_in(&self.storage, &self.clocks, &room_id, age, config, step)
@@ -92,6 +101,26 @@ impl LogEngine {
                 let entry = erase_entry(core, &room_id, &Erase::Old(forget)).with_id(RETENTION_ID);
                 self.upkeep.erased.append_if_known(appender, entry, step);
             }
+        }
+    }
+
+    /// Appends a FORGET for what the `--retain` of `all` members drops, if that is due.
+    fn forget_in_all_rooms(&mut self, all: &[Rules], core: &Core, step: &Step) {
+        let spared: BTreeSet<String> =
+            all.iter().flat_map(Rules::spared_rooms).map(String::from).collect();
+        let (settings, last) =
+            ((self.storage.settings.version(), spared), &self.upkeep.last_forget);
+        let done = if last.settings == settings { last.up_to } else { 0 };
+        let each = all.iter().map(|rules| {
+            to_forget(&self.storage, &self.clocks, (rules.retain, done), &core.config, step)
+        });
+        let least = each.min_by_key(|forget| forget.as_ref().map(|forget| forget.up_to));
+        let Some(forget) = least.flatten() else { return };
+        let (up_to, spared) = (forget.up_to, settings.1.clone());
+        let entry = Message::of(Kind::Forget, core.server_id.as_str()).with_id(RETENTION_ID);
+        let entry = entry.with_content(&Forgetting { forget, spared });
+        if self.appender().append_own(entry, step).is_some() {
+            self.upkeep.last_forget = LastForget { up_to, settings };
         }
     }
 
@@ -107,8 +136,10 @@ impl LogEngine {
 /// What `all` members keep of `room_id`: the most that one of them does.
 pub(crate) fn retention_of(all: &[Rules], room_id: &str) -> Retention {
     let age_ms = |rules: &Rules| u64::try_from(rules.age_in(room_id)?.as_millis()).ok();
-    let bytes =
-        |rules: &Rules| if let Retain::Bytes(bytes) = rules.retain { Some(bytes) } else { None };
+    let bytes = |rules: &Rules| match rules.retain {
+        Retain::Bytes(bytes) if !rules.spares(room_id) => Some(bytes),
+        _ => None,
+    };
     Retention {
         age_ms: all.iter().try_fold(0, |most, rules| Some(age_ms(rules)?.max(most))),
         site_bytes: all.iter().try_fold(0, |most, rules| Some(bytes(rules)?.max(most))),
@@ -131,12 +162,9 @@ fn room_ages(all: &[Rules], brought: &Retentions) -> BTreeMap<String, Duration> 
 pub(crate) fn ages(engine: &LogEngine, core: &Core) -> Ages {
     let all = keepers(engine, core, &engine.services.settings.values);
     let rooms = room_ages(&all, &engine.storage.settings.retentions).into_iter();
-    Ages {
-        of_chat: retention_of(&all, "").age_ms,
-        of_rooms: rooms
-            .filter_map(|(id, age)| Some((id, age.as_millis().try_into().ok()?)))
-            .collect(),
-    }
+    let spared = all.iter().flat_map(Rules::spared_rooms).map(|id| (id.into(), NUMBER_MAX));
+    let aged = rooms.filter_map(|(id, age)| Some((id, age.as_millis().try_into().ok()?)));
+    Ages { of_chat: retention_of(&all, "").age_ms, of_rooms: spared.chain(aged).collect() }
 }
 
 /// Whether the `--retain` of `all` members keeps imported messages at `now_ms`, although their original time is older than its age.
@@ -166,7 +194,10 @@ pub(crate) fn count_dropped(
     };
     let limits = rules.map(|(all, brought)| (all, brought, all.iter().map(end).min().unwrap_or(0)));
     let count = |room_id: &str| -> Read<u64> {
-        let was_spared = rules[0].1.contains_key(room_id);
+        let is_spared = |all: &[Rules], brought: &Retentions| {
+            brought.contains_key(room_id) || all.iter().any(|rules| rules.spares(room_id))
+        };
+        let was_spared = is_spared(rules[0].0, rules[0].1);
         let [old, new] = limits.map(|(all, brought, up_to)| {
             let retention =
                 brought.get(room_id).copied().unwrap_or_else(|| retention_of(all, room_id));
@@ -176,7 +207,7 @@ pub(crate) fn count_dropped(
                 .any(|named| *named.room_id == *room_id);
             let age_ms = retention.age_ms.filter(|_| was_spared || is_named);
             let by_age = |ms| history.last_before(room_id, now_ms.saturating_sub(ms));
-            let by_site = match (brought.contains_key(room_id), retention.site_bytes) {
+            let by_site = match (is_spared(all, brought), retention.site_bytes) {
                 (true, _) => 0,
                 // What a FORGET has spared is older than all that counts for the size.
                 (false, Some(_)) if was_spared => {
@@ -210,24 +241,29 @@ pub(super) fn count_old_messages(engine: &LogEngine, core: &Core) -> u64 {
     storage.messages.history().rooms(WhichRooms::All).filter_map(count).sum()
 }
 
-/// What `--retain` allows to drop, if that is worth it.
+/// What `--retain` allows to drop, if that is worth it. An earlier FORGET has dropped all that is due up to the index `done`.
 fn to_forget(
     storage: &ReplicatedStorage,
     clocks: &Clocks,
-    retain: Retain,
+    (retain, done): (Retain, Index),
     config: &NodeConfig,
     step: &Step,
 ) -> Option<Forget> {
     let history = storage.messages.history();
     let (Oldest { up_to, until_ms, bytes, .. }, overdue) = match retain {
         Retain::Everything => return None,
-        Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
+        Retain::Bytes(bytes) => {
+            // What a FORGET has spared no longer counts for the size.
+            let all_bytes = history.count(Count::DiskBytes).max(bytes);
+            let [old, uncounted] = [bytes, all_bytes].map(End::BeforeBytes);
+            (history.oldest(old), history.oldest(uncounted).up_to)
+        }
         Retain::Age(age) => {
             let [old, overdue] = age_limits(storage, clocks, age, config, step).map(End::BeforeMs);
             (history.oldest(old), history.oldest(overdue).up_to)
         }
     };
-    let is_due = overdue > 0 || bytes > 0 && bytes >= history.count(Count::DiskBytes) / 8;
+    let is_due = overdue > done || bytes > 0 && bytes >= history.count(Count::DiskBytes) / 8;
     is_due.then_some(Forget { up_to, until_ms })
 }
 
