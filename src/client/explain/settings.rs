@@ -54,7 +54,8 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
             ));
         }
     }
-    findings.extend(overruled(&reports));
+    let is_on_trial = said.iter().any(|status| status.operation.upgrade.is_some());
+    findings.extend(overruled(&reports, is_on_trial));
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
     if reports.values().any(|report| report.has_lost_backups)
@@ -115,7 +116,7 @@ fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<NamedF
 }
 
 /// One finding for each reason.
-fn overruled(reports: &BTreeMap<&NodeId, &Report>) -> Vec<NamedFinding> {
+fn overruled(reports: &BTreeMap<&NodeId, &Report>, is_on_trial: bool) -> Vec<NamedFinding> {
     let mut by_reason = BTreeMap::<&String, BTreeSet<&str>>::new();
     for row in reports.values().flat_map(|report| &report.rows) {
         if let Some(reason) = &row.overruled {
@@ -123,8 +124,10 @@ fn overruled(reports: &BTreeMap<&NodeId, &Report>) -> Vec<NamedFinding> {
         }
     }
     let finding = |(reason, names): (&String, BTreeSet<&str>)| {
-        let remedy = if names.contains("retain-room") {
+        let remedy = if names.contains("retain-room") && is_on_trial {
             "To keep these rooms' messages: roundtable upgrade finish"
+        } else if names.contains("retain-room") {
+            "To keep that room's messages, give it the same retain-room at its home."
         } else {
             "Change one of these settings with roundtable settings, or unset the one that you do not need."
         };

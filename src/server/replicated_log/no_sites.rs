@@ -66,3 +66,7 @@ impl Epoch {
 }
 
 pub(super) fn send_click(_: &mut LogEngine, _: (&str, &str), _: CommandStep, _: &Step) {}
+
+pub(super) fn other_home<'a>(_: &'a LogEngine, _room_id: &str) -> Option<&'a String> {
+    None
+}

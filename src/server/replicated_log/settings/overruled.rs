@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{LogEngine, Rules};
+use super::{LogEngine, Rules, sites};
 use crate::domain::content::settings::{NONE, Values, is_of_provider};
 use crate::domain::input::{count, size};
 use crate::server::chat_state::upgrade::RulesVersion::V0_9;
@@ -24,7 +24,24 @@ pub(super) fn reasons(
     let chosen = settings.rows(core).into_iter().filter_map(|[name, _, default]| {
         all.get(&name).is_some_and(|value| value.0 != default).then_some(name)
     });
-    chosen.filter_map(|name| Some((name.clone(), reason(&name, &all, spares_rooms)?))).collect()
+    let mut reasons: BTreeMap<String, String> = chosen
+        .filter_map(|name| Some((name.clone(), reason(&name, &all, spares_rooms)?)))
+        .collect();
+    if let Some(reason) = mirrored_room(engine, &Rules::default().with(&all)) {
+        reasons.entry("retain-room".into()).or_insert(reason);
+    }
+    reasons
+}
+
+/// A site deletes what a room's home has deleted, so only the home can keep a room longer.
+fn mirrored_room(engine: &LogEngine, rules: &Rules) -> Option<String> {
+    let forever = rules.retain_rooms.iter().filter(|named| named.is_forever());
+    rules.longer_rooms().chain(forever).find_map(|named| {
+        let (room_id, home) = (&named.room_id, sites::other_home(engine, &named.room_id)?);
+        Some(format!(
+            "the home of {room_id} is the site {home}, whose retention counts if it is shorter"
+        ))
+    })
 }
 
 /// The table. `all` has the value of each setting.

@@ -194,3 +194,9 @@ pub(crate) fn sources_of(engine: &LogEngine, number: Index) -> Vec<(ClusterId, S
     let known = names.into_iter().filter_map(|it| sites.directory().site(it));
     known.flat_map(|site| site.addresses.iter().map(|it| (site.cluster, it.clone()))).collect()
 }
+
+/// The home of `room_id`, if that is another site.
+pub(super) fn other_home<'a>(engine: &'a LogEngine, room_id: &str) -> Option<&'a String> {
+    let directory = engine.storage.sites.directory();
+    directory.home(&Class::Room.of(room_id)).filter(|home| **home != directory.own)
+}

@@ -1,5 +1,7 @@
 //! What a wrong clock does to retention, timers and logins. The simulator and the model let clocks jump at random.
 
+mod upgrade;
+
 use std::time::Duration;
 
 use serde_json::{Value, json};
