@@ -286,7 +286,8 @@ impl Window {
             unread.pop_front();
         }
         let is_first = unread.len() == 1;
-        if ChatText::parse(&delivery.text).tags == ChatText::REMINDER && *sender == self.username {
+        let mut tags = ChatText::parse(&delivery.text).tags.split(';');
+        if tags.next() == Some(ChatText::REMINDER) && *sender == self.username {
             return self.line("* reminder: ", delivery);
         }
         let (title, way) = (self.title(room), self.way_to(room));

@@ -47,6 +47,7 @@ pub(crate) mod machines;
 pub(crate) mod mail;
 mod member;
 pub(crate) mod membership;
+pub(crate) mod notice;
 pub(crate) mod operation;
 mod people;
 pub(crate) mod personal;

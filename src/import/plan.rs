@@ -419,7 +419,7 @@ impl Sink for Planner<'_> {
         match self.place_here(&timer.room_id, by) {
             Some(it) => timer.room_id = it,
             None if timer.room_id.is_empty() => {}
-            None => timer.give_back(&timer.room_id.clone(), "it was not imported"),
+            None => timer.give_back_unimported(timer.room_id.clone()),
         }
         self.plan.timer_references.insert((user.clone(), timer.id.clone()), references);
         self.plan.items.push(ImportItem::Timer(user, timer));

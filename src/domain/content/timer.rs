@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::is_zero;
 use super::link_preview::LinkPreview;
+use super::notice::Notice;
 use super::quotation::Reference;
 use crate::domain::refusal_text::{RefusalText, text};
 
@@ -31,6 +32,9 @@ pub(crate) struct Timer {
     /// The card of its message. It has no picture, because an upload waits only for a day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_preview: Option<Box<LinkPreview>>,
+    /// What `text` says, if a server has written it under the rules of version 0.9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) notice: Option<Box<Notice>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,5 +123,17 @@ impl Timer {
     pub(crate) fn give_back(&mut self, place: &str, reason: &str) {
         self.text = format!("Not sent to {place}: {reason}.\n\n{}", self.text);
         (self.what, self.room_id) = Default::default();
+    }
+
+    /// The same for a message to `room`, which an import has left out.
+    pub(crate) fn give_back_unimported(&mut self, room: String) {
+        self.give_back(&room, "it was not imported");
+        self.notice = Some(Notice::NotImported { room }.into());
+    }
+
+    /// The same for a message to an account that was removed.
+    pub(crate) fn give_back_for_removed(&mut self) {
+        self.give_back("a former colleague", "the account was removed");
+        self.notice = Some(Notice::RecipientRemoved.into());
     }
 }

@@ -8,6 +8,7 @@ use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::{V0_6, V0_9};
 use super::{Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
 use crate::domain::content::link_preview::with_preview;
+use crate::domain::content::notice::{Notice, missed_in_english};
 use crate::domain::content::quotation::Reference;
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
@@ -27,14 +28,19 @@ pub(super) fn is_reminder(entry: &Message) -> bool {
     is_fired(entry) && partner(&entry.room_id, &entry.sender_id) == Some(&entry.sender_id)
 }
 
+fn reminder_tags(timer: &Timer) -> String {
+    let notice = timer.notice.as_deref().and_then(Notice::to_tag);
+    notice.map_or_else(|| ChatText::REMINDER.into(), |tag| format!("{};{tag}", ChatText::REMINDER))
+}
+
 /// Its id is the same at each site, and after a restore.
 fn chat_of(user: &str, timer: &Timer) -> Message {
     let hash = hash_of(&[format!("{user} {} {}", timer.id, timer.set_ms).as_bytes()]);
     let (room_id, tags) = match &*timer.room_id {
-        "" => (conversation(user, user), ChatText::REMINDER),
-        room_id => (room_id.into(), ""),
+        "" => (conversation(user, user), reminder_tags(timer)),
+        room_id => (room_id.into(), String::new()),
     };
-    let text = ChatText { tags, text: &timer.text, ..ChatText::default() }.to_string();
+    let text = ChatText { tags: &tags, text: &timer.text, ..ChatText::default() }.to_string();
     let text = with_preview(&text, timer.link_preview.as_deref());
     let chat = Message::of(Kind::Chat, user).with_id(format!("timer-{}", hex::encode(&hash[..8])));
     let chat = Message {
@@ -118,23 +124,24 @@ impl MarkEditor<'_> {
         let Some(refusal) = refusal.filter(|_| is_owed) else { return };
         let mut timer = self.due_reminder(entry, ChatText::parse(entry.content.text()).text.into());
         timer.quote = Reference::sent_in(entry.content.text()).and_then(Result::ok);
-        timer.give_back(&self.place_for(user, room_id), &refusal.of(entry).to_string());
+        let (room, refusal) = (self.place_for(user, room_id), refusal.of(entry));
+        timer.give_back(&room, &refusal.to_string());
+        timer.notice = self.now.has_rules(V0_9).then(|| Notice::not_sent(room, refusal).into());
         self.marks.add_timer(user, timer);
     }
 
     /// Reminds the owner of the timer that has sent `entry` of the accounts that its mentions have missed.
     fn report_missed(&mut self, entry: &Message) {
         let Message { sender_id: user, room_id, .. } = entry;
-        let missed =
+        let mut missed =
             self.rights().reach(user, room_id, ChatText::parse(entry.content.text()).text).missed;
         // Which words are unknown depends on the tables of Unicode, which the replicated state must not.
-        let of_accounts = missed.iter().filter(|missed| !missed.users.is_empty());
-        let lines: Vec<String> = of_accounts.map(|missed| format!("- {missed}")).collect();
-        if !lines.is_empty() {
-            let place = self.place_for(user, room_id);
-            let text =
-                format!("Your scheduled message was sent to {place}, but:\n{}", lines.join("\n"));
-            let timer = self.due_reminder(entry, text);
+        missed.retain(|missed| !missed.users.is_empty());
+        if !missed.is_empty() {
+            let room = self.place_for(user, room_id);
+            let mut timer = self.due_reminder(entry, missed_in_english(&room, &missed));
+            timer.notice =
+                self.now.has_rules(V0_9).then(|| Notice::MissedMentions { room, missed }.into());
             self.marks.add_timer(user, timer);
         }
     }

@@ -33,7 +33,7 @@ function timerEntry(timer) {
   const label = `${shortTime(at)} · ${room ? t("To {{room}}", { room: isolated(titleOf(room)) }) : t("Reminder")}`;
   const cancel = async () => (!room || (await confirmed(t("Delete this message before it is sent?"), t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
-  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, room ? text : asReminder(text))));
+  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, room ? text : asReminder(text, timer.notice))));
 }
 
 /** @param {Chat} said */

@@ -33,8 +33,11 @@ export const namesOf = (files) => files.map(({ name }) => name).join(", ");
 export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=\u0001${text.trim() ? text : namesOf(files)}`;
 // Such a message with the numbers of its `files`, each {number}.
 export const numbered = (text, files) => text.replace("+roundtable/files=", `+roundtable/files=${files.map(({ number }) => number)}`);
-// A reminder as the servers will send it.
-export const asReminder = (text) => tagged("+roundtable/reminder", text);
+const NOTICE = "+roundtable/notice=";
+// A reminder as the servers will send it. If a server has written it, its timer may have a `notice`.
+export const asReminder = (text, notice) => tagged(`+roundtable/reminder${notice ? `;${NOTICE}${JSON.stringify(notice).replaceAll(";", "\\u003b").replaceAll("\\", "\\\\")}` : ""}`, text);
+// The JSON of such a notice, or undefined.
+export const noticeIn = (text) => tagsOf(text).slice(6, -1).split(";").find((tag) => tag.startsWith(NOTICE))?.slice(NOTICE.length).replaceAll("\\\\", "\\");
 // The root of a reply that this page has written.
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // Whether a message has the tag +roundtable/`name`.

@@ -1,11 +1,13 @@
 // Translates the English sentences that pages and servers store in messages. The stored text is the same for readers of all languages.
+// Under the rules of 0.9, a reminder that a server writes also has a key and its values, so only older ones are parsed.
 //
 // A person's own words must stay as they are. So a notice counts only with its tag, or if a known name or a known refusal fills its gaps.
 
 import { shownNames } from "../model/names.js";
 import { people } from "../model/people.js";
-import { FORWARDED, actionOf, hasTag, isBareForward, tagsOf, wordsOf } from "./commands.js";
-import { ENGLISH, formatList, language, t, tParts, translationOf } from "../text/language.js";
+import { chat } from "../model/state.js";
+import { FORWARDED, actionOf, hasTag, isBareForward, noticeIn, tagsOf, wordsOf } from "./commands.js";
+import { ENGLISH, formatList, language, t, tParts, translated } from "../text/language.js";
 
 /**
  * @typedef {object} Notice
@@ -37,42 +39,80 @@ function messageReminder(text) {
   return words ? { words, around: (link) => tParts("The message from {{name}}: {{link}}", { name, link }) } : whole(t("The message from {{name}}", { name }));
 }
 
-/** `Timer::give_back` in src/domain/content/timer.rs. @param {string} text @returns {Notice | undefined} */
-function unsentReminder(text) {
-  const [head, room, english] = /^Not sent to (.+?): (.+)\.\n\n/.exec(text) ?? [];
-  if (!head) return undefined;
-  const reason = translationOf(english);
-  let sentence = reason && t("Not sent to {{room}}: {{reason}}.", { room, reason });
-  if (english === "it was not imported") sentence = t("Not sent to {{room}}: it was not imported.", { room });
-  if (room === "a former colleague" && english === "the account was removed") sentence = t("Not sent to a former colleague: the account was removed.");
-  return sentence ? { words: text.slice(head.length), around: (words) => [`${sentence}\n\n`, words] } : undefined;
-}
+/**
+ * `Missed` in src/domain/content/reach.rs, and `Notice` in src/domain/content/notice.rs.
+ * @typedef {{mention: string, why?: string, users: string[]}} Missed
+ * @typedef {{key: string, room?: string, reason?: string, values?: import("../text/language.js").Values, missed?: Missed[]}} Keyed
+ */
 
-/** `Missed` in src/domain/content/reach.rs. @param {string} line @returns {string | undefined} */
-function missedMention(line) {
-  const [, mention, others, cause] = /^- (@.+?) (?:is not notified|does not notify (.+?)|notifies nobody): (.+)$/.exec(line) ?? [];
-  const values = { mention, names: formatList(others?.split(", ") ?? [], "conjunction", "narrow") };
-  if (cause?.startsWith("choose @")) return t("{{mention}} notifies nobody: choose {{names}}.", { mention, names: formatList(cause.slice(7).split(" or "), "disjunction") });
-  switch (cause) {
-    case "you are its only member":
+/** @param {Missed} missed @returns {string | undefined} */
+function missedMention({ mention, why, users }) {
+  const values = { mention: `@${mention}`, names: formatList(users, "conjunction", "narrow") };
+  const isGroup = users.length !== 1 || users[0] !== mention;
+  switch (why) {
+    case "ambiguous":
+      return t("{{mention}} notifies nobody: choose {{names}}.", { ...values, names: formatList(users.map((user) => `@${user}`), "disjunction") });
+    case "no_other_member":
       return t("{{mention}} notifies nobody: you are its only member.", values);
-    case "the message mentions too many people":
-      return others ? t("{{mention}} does not notify {{names}}: the message mentions too many people.", values) : t("{{mention}} is not notified: the message mentions too many people.", values);
-    case "not in the room":
-      return others ? t("{{mention}} does not notify {{names}}: not in the room.", values) : t("{{mention}} is not notified: not in the room.", values);
-    case "the account is disabled":
-      return others ? t("{{mention}} does not notify {{names}}: the account is disabled.", values) : t("{{mention}} is not notified: the account is disabled.", values);
+    case "too_many":
+      return isGroup ? t("{{mention}} does not notify {{names}}: the message mentions too many people.", values) : t("{{mention}} is not notified: the message mentions too many people.", values);
+    case "not_in_room":
+      return isGroup ? t("{{mention}} does not notify {{names}}: not in the room.", values) : t("{{mention}} is not notified: not in the room.", values);
+    case "disabled":
+      return isGroup ? t("{{mention}} does not notify {{names}}: the account is disabled.", values) : t("{{mention}} is not notified: the account is disabled.", values);
     default:
       return undefined;
   }
 }
 
-/** `report_missed` in src/server/chat_state/firing.rs. @param {string} text @returns {Notice | undefined} */
-function missedReminder(text) {
-  const [head, room] = /^Your scheduled message was sent to ([#@].+), but:\n/.exec(text) ?? [];
-  const lines = head ? text.slice(head.length).split("\n").map(missedMention) : [undefined];
-  if (lines.includes(undefined)) return undefined;
-  return whole([t("Your scheduled message was sent to {{room}}, but:", { room }), ...lines].join("\n• "));
+/** @param {Keyed} keyed @returns {string | undefined} */
+function unsentSentence({ key, room = "", reason: reasonKey = "", values }) {
+  if (key === "not_imported") return t("Not sent to {{room}}: it was not imported.", { room });
+  if (key === "recipient_removed") return t("Not sent to a former colleague: the account was removed.");
+  const reason = key === "not_sent" ? translated(reasonKey, values) : undefined;
+  return reason && t("Not sent to {{room}}: {{reason}}.", { room, reason });
+}
+
+/** @param {Keyed} keyed @param {string} text A message that was not sent follows its first empty line. @returns {Notice | undefined} */
+function keyedNotice(keyed, text) {
+  if (keyed.key === "missed_mentions") {
+    const { room = "", missed } = keyed;
+    const lines = missed?.map(missedMention) ?? [undefined];
+    return lines.includes(undefined) ? undefined : whole([t("Your scheduled message was sent to {{room}}, but:", { room }), ...lines].join("\n• "));
+  }
+  const [sentence, end] = [unsentSentence(keyed), text.indexOf("\n\n")];
+  return sentence && end >= 0 ? { words: text.slice(end + 2), around: (words) => [`${sentence}\n\n`, words] } : undefined;
+}
+
+const OLD_CAUSES = new Map([["you are its only member", "no_other_member"], ["the message mentions too many people", "too_many"], ["not in the room", "not_in_room"], ["the account is disabled", "disabled"]]);
+
+/** @param {string} line of an old reminder @returns {Missed} */
+function oldMissed(line) {
+  const [, mention = "", others, cause = ""] = /^- @(.+?) (?:is not notified|does not notify (.+?)|notifies nobody): (.+)$/.exec(line) ?? [];
+  if (cause.startsWith("choose @")) return { mention, why: "ambiguous", users: cause.slice(8).split(" or @") };
+  return { mention, why: OLD_CAUSES.get(cause), users: others?.split(", ") ?? [mention] };
+}
+
+/** The key and the values of a reminder that has only its English `text`. @param {string} text @returns {Keyed | undefined} */
+function oldKeyed(text) {
+  const [head, sentTo] = /^Your scheduled message was sent to ([#@].+), but:\n/.exec(text) ?? [];
+  if (head) return { key: "missed_mentions", room: sentTo, missed: text.slice(head.length).split("\n").map(oldMissed) };
+  const [, room, reason] = /^Not sent to (.+?): (.+)\.\n\n/.exec(text) ?? [];
+  if (room === "a former colleague" && reason === "the account was removed") return { key: "recipient_removed" };
+  return room ? { key: reason === "it was not imported" ? "not_imported" : "not_sent", room, reason } : undefined;
+}
+
+/** A reminder that a server has written. @param {string} text with its tags @param {string} words @returns {Notice | undefined} */
+function serverReminder(text, words) {
+  // The servers of a ring have no timers, and pass on any tag of a user.
+  const json = chat.session?.design === "ring" ? undefined : noticeIn(text);
+  try {
+    const keyed = json ? JSON.parse(json) : oldKeyed(words);
+    return keyed ? keyedNotice(keyed, words) : undefined;
+  } catch {
+    // Older servers and imports have stored tags without a check.
+    return undefined;
+  }
 }
 
 /** The notice that a message is, if the page has another language than English. @param {string} text with its tags @returns {Notice | undefined} */
@@ -80,7 +120,7 @@ export function noticeOf(text) {
   if (language.tag === ENGLISH) return undefined;
   const [words, action] = [wordsOf(text), actionOf(text)];
   if (action !== undefined) return text.startsWith("\u0001ACTION ", tagsOf(text).length) ? undefined : actionNotice(action);
-  if (hasTag(text, "reminder") && words !== FORWARDED) return messageReminder(words) ?? unsentReminder(words) ?? missedReminder(words);
+  if (hasTag(text, "reminder") && words !== FORWARDED) return messageReminder(words) ?? serverReminder(text, words);
   if (isBareForward(text)) return whole(t("(forwarded message)"));
   const call = hasTag(text, "call") && /^Join the call: (\S+)$/.exec(words)?.[1];
   return call ? { words: call, around: (link) => tParts("Join the call: {{link}}", { link }) } : undefined;

@@ -22,7 +22,7 @@ import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -72,10 +72,10 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text: stored, room_id: room, quote, link_preview, isTyped, isOutdated }, done) {
+export function editTimer({ id, at, text: stored, room_id: room, quote, link_preview, notice, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
   // A notice is shown translated, and is stored in English unless the user changes it.
-  const shown = noticeOf(asReminder(text)) && !room && !isTyped ? translatedWordsOf(asReminder(text)).replace(/[\u2068\u2069]/g, "") : text;
+  const shown = noticeOf(asReminder(text, notice)) && !room && !isTyped ? translatedWordsOf(asReminder(text, notice)).replace(/[\u2068\u2069]/g, "") : text;
   const title = room ? t("Send later") : t("Remind me");
   const sheet = new Sheet(title);
   const value = id && room ? editable(asTyped(text)) : withNames(shown);

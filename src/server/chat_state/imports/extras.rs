@@ -4,7 +4,7 @@ use super::Imports;
 use crate::domain::content::home::{CardChange, TeamChange};
 use crate::domain::content::personal::{Personal, TimedStatus};
 use crate::domain::content::timer::Timer;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::chat_state::{Denial, MarkEditor, Noted, People, PeopleEditor};
 
 impl Imports {
@@ -74,7 +74,8 @@ impl Imports {
             .map(|it| format!("{} {} {}", it.since, timer.set_ms, timer.id));
         let is_new = key.is_some_and(|it| self.extras.insert(it));
         if is_new {
-            editor.marks.add_timer(user, timer);
+            let notice = timer.notice.filter(|_| editor.now.has_rules(V0_9));
+            editor.marks.add_timer(user, Timer { notice, ..timer });
         }
         is_new
     }

@@ -8,7 +8,8 @@ use super::Marks;
 use crate::domain::Message;
 use crate::domain::content::timer::{Timer, TimerRequest};
 use crate::domain::ids::partner;
-use crate::server::chat_state::{Denial, Noted};
+use crate::server::chat_state::upgrade::RulesVersion::V0_9;
+use crate::server::chat_state::{Denial, Noted, Now};
 
 /// The most timers of an account.
 pub(crate) const TIMERS_MAX: usize = 100;
@@ -66,12 +67,19 @@ impl Marks {
         match change {
             TimerRequest::Set(timer) => {
                 timers.retain(|it| it.id != timer.id);
-                timers.push(Timer { room_id: entry.room_id.clone(), set_ms: now_ms, ..timer });
+                timers.push(Timer {
+                    room_id: entry.room_id.clone(),
+                    set_ms: now_ms,
+                    notice: None,
+                    ..timer
+                });
             }
             TimerRequest::Change { id, at, text } => {
                 let timer = &mut timers[find(&id)?];
                 timer.at = at.unwrap_or(timer.at);
-                text.into_iter().for_each(|text| timer.text = text);
+                if let Some(text) = text.filter(|text| *text != timer.text) {
+                    (timer.text, timer.notice) = (text, None);
+                }
             }
             TimerRequest::Cancel { id } => _ = timers.remove(find(&id)?),
             TimerRequest::List => return Ok(false),
@@ -87,15 +95,38 @@ impl Marks {
     }
 
     /// The account `name` was removed. What waits for it must not reach the next owner of its name.
-    pub(crate) fn give_back_timers_for(&mut self, name: &str) {
+    pub(crate) fn give_back_timers_for(&mut self, name: &str, now: Now) {
         for user in self.due_accounts(u64::MAX).cloned().collect::<Vec<_>>() {
             let is_for_it = |it: &Timer| partner(&it.room_id, &user) == Some(name);
             if self.timers(&user).iter().any(is_for_it) {
                 let mut timers = self.timers(&user).to_vec();
                 for timer in timers.iter_mut().filter(|it| is_for_it(it)) {
-                    timer.give_back("a former colleague", "the account was removed");
+                    timer.give_back_for_removed();
+                    timer.notice.take_if(|_| !now.has_rules(V0_9));
                 }
                 self.set_timers(&user, timers);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::Kind;
+    use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+
+    #[test]
+    fn a_timer_has_a_notice_under_the_rules_of_0_9_until_its_text_changes() {
+        for rules in [V0_8, V0_9] {
+            let mut marks = Marks::default();
+            let room_id = "ann+bob".into();
+            marks.add_timer("ann", Timer { id: "t".into(), room_id, ..Timer::default() });
+            marks.give_back_timers_for("bob", Now { rules, ..Now::default() });
+            for (text, has_notice) in [(None, rules == V0_9), (Some("mine".into()), false)] {
+                let change = TimerRequest::Change { id: "t".into(), at: Some(5), text };
+                marks.change_timer(&Message::of(Kind::Timer, "ann"), change, 1).unwrap();
+                assert_eq!(marks.timers("ann")[0].notice.is_some(), has_notice);
             }
         }
     }

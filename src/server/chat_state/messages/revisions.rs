@@ -5,11 +5,12 @@ use super::details::Details;
 use super::dropped::EraseReactions;
 use crate::domain::content::controls::Revision;
 use crate::domain::content::home::Pin;
+use crate::domain::content::notice::without_notice;
 use crate::domain::content::{Cause, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8, V0_9};
 use crate::server::chat_state::{Change, Decoded, Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
@@ -153,6 +154,8 @@ impl MessageEditor<'_> {
         if new == old && panel == details.extras.panel {
             return Ok(false);
         }
+        let voids_notice = new != old && self.now.has_rules(V0_9);
+        let content = if voids_notice { without_notice(content) } else { content };
         let mut details = Details { edited_ms: Some(self.now.ms), ..details };
         details.extras.panel = panel;
         if details.extras.link_preview.as_ref().is_some_and(|preview| !preview.is_linked_in(&text))

@@ -87,7 +87,7 @@ impl PeopleEditor<'_> {
         self.follow_rights(name);
         self.people.leave_groups(name);
         self.rooms.joins.forget(name);
-        self.marks.give_back_timers_for(name);
+        self.marks.give_back_timers_for(name, self.now);
         if self.now.has_rules(V0_4) {
             self.files.drop_uploads_of(name);
             self.people.removed.former.insert(name.into(), (since, seq));

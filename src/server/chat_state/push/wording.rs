@@ -2,7 +2,9 @@
 //!
 //! Pages and servers store some notices in English. `web/chat/messages/notices.js` translates the same ones for the page.
 
+use crate::domain::content::notice::Notice;
 use crate::domain::content::quotation::{FORWARDED, Quoted};
+use crate::domain::content::reach::{Missed, Why};
 use crate::domain::formatting::unformatted;
 use crate::domain::markup::plain::{Names, plain};
 use crate::domain::mentions::exact::{END, SPACE};
@@ -50,7 +52,10 @@ impl Wording<'_> {
         } else if text == FORWARDED {
             language.translate("(forwarded message)", &[])
         } else {
-            let reminder = tag(&[ChatText::REMINDER]).and_then(|_| self.reminder(&words));
+            let reminder = tag(&[ChatText::REMINDER]).and_then(|_| match Notice::of(&said) {
+                Some(notice) => self.notice(&notice, &words),
+                None => self.reminder(&words),
+            });
             reminder.or_else(|| self.call(&words)).unwrap_or_else(|| self.with_authors(&words))
         }
     }
@@ -97,7 +102,7 @@ impl Wording<'_> {
         self.people.has_account(name) || Names::shown_at(self.people, name) == Some(name.len())
     }
 
-    /// The translation of a reminder whose text the page or a server has written.
+    /// The translation of a reminder without a [`Notice`], whose text the page or a server has written.
     fn reminder(self, words: &str) -> Option<String> {
         let language = self.language;
         if let Some(rest) = words.strip_prefix("The message from ") {
@@ -113,60 +118,116 @@ impl Wording<'_> {
             ));
         }
         if let Some(rest) = words.strip_prefix("Not sent to ") {
-            let (head, unsent) = rest.split_once(".\n\n")?;
-            return Some(format!("{}\n\n{unsent}", self.not_sent(head)?));
+            let (head, _) = rest.split_once(".\n\n")?;
+            // The title of the room may have a colon, too.
+            let mut readings =
+                head.match_indices(": ").map(|(at, _)| old_not_sent(&head[..at], &head[at + 2..]));
+            return readings.find_map(|notice| self.notice(&notice, words));
         }
         let rest = words.strip_prefix("Your scheduled message was sent to ")?;
-        let (room, missed) = rest.split_once(", but:\n")?;
-        let head = language
-            .translate("Your scheduled message was sent to {{room}}, but:", &[("room", room)]);
-        let lines = missed.lines().map(|line| self.missed(line.strip_prefix("• ")?));
-        Some([vec![head], lines.collect::<Option<_>>()?].concat().join("\n• "))
+        let (room, lines) = rest.split_once(", but:\n")?;
+        let missed = lines.lines().map(old_missed).collect::<Option<_>>()?;
+        self.notice(&Notice::MissedMentions { room: room.into(), missed }, words)
     }
 
-    /// The first sentence of a timer that was given back. `head` has its room and its reason.
-    fn not_sent(self, head: &str) -> Option<String> {
+    /// The translation of a reminder with these `words`. A message that was not sent follows their first empty line.
+    fn notice(self, notice: &Notice, words: &str) -> Option<String> {
         let language = self.language;
-        // The title of the room may have a colon, too.
-        head.match_indices(": ").find_map(|(at, _)| {
-            Some(match (&head[..at], &head[at + 2..]) {
-                ("a former colleague", "the account was removed") => language
-                    .translate("Not sent to a former colleague: the account was removed.", &[]),
-                (room, "it was not imported") => language
-                    .translate("Not sent to {{room}}: it was not imported.", &[("room", room)]),
-                (room, reason) => {
-                    let reason = language.translation_of(reason)?;
+        let shown = |room: &str| {
+            room.strip_prefix('@').map_or(room.into(), |user| format!("@{}", self.name_of(user)))
+        };
+        let head =
+            match notice {
+                Notice::NotSent { room, reason, values } => {
+                    let texts: Vec<_> = values
+                        .values()
+                        .map(|value| value.as_str().map_or_else(|| value.to_string(), String::from))
+                        .collect();
+                    let values: Vec<_> =
+                        values.keys().zip(&texts).map(|(name, text)| (&**name, &**text)).collect();
+                    let reason = language.fill(language.translation_of(reason)?, &values);
                     language.translate(
                         "Not sent to {{room}}: {{reason}}.",
-                        &[("room", room), ("reason", reason)],
+                        &[("room", &shown(room)), ("reason", &reason)],
                     )
                 }
-            })
-        })
+                Notice::NotImported { room } => language
+                    .translate("Not sent to {{room}}: it was not imported.", &[("room", room)]),
+                Notice::RecipientRemoved => language
+                    .translate("Not sent to a former colleague: the account was removed.", &[]),
+                Notice::MissedMentions { room, missed } => {
+                    let head = language.translate(
+                        "Your scheduled message was sent to {{room}}, but:",
+                        &[("room", &shown(room))],
+                    );
+                    let lines = missed.iter().map(|missed| self.missed(missed));
+                    return Some([vec![head], lines.collect::<Option<_>>()?].concat().join("\n• "));
+                }
+            };
+        Some(format!("{head}\n\n{}", words.split_once("\n\n")?.1))
     }
 
-    /// The translation of a [`Missed`](crate::domain::content::reach::Missed).
-    fn missed(self, line: &str) -> Option<String> {
-        let ((subject, cause), language) = (line.rsplit_once(": ")?, self.language);
-        if let Some(mention) = subject.strip_suffix(" notifies nobody") {
-            let names = cause.strip_prefix("choose ").map(|names| names.replace(" or @", " / @"));
-            let values = [("mention", mention), ("names", names.as_deref().unwrap_or_default())];
-            return Some(if names.is_some() {
-                language.translate("{{mention}} notifies nobody: choose {{names}}.", &values)
-            } else {
-                language.translate("{{mention}} notifies nobody: you are its only member.", &values)
-            });
-        }
-        let alone = subject.strip_suffix(" is not notified").map(|mention| (mention, ""));
-        let (mention, names) = alone.or_else(|| subject.split_once(" does not notify "))?;
-        let names = names.split(", ").map(|user| self.people.of_user(user).unwrap_or(user));
-        let names = names.collect::<Vec<_>>().join(", ");
-        // The page has these six sentences.
-        let subject = if alone.is_some() { "is not notified" } else { "does not notify {{names}}" };
-        let sentence =
-            language.translation_of(&["{{mention}} ", subject, ": ", cause, "."].concat())?;
-        Some(language.fill(sentence, &[("mention", mention), ("names", &names)]))
+    fn missed(self, Missed { mention, why, users }: &Missed) -> Option<String> {
+        let is_alone = users.iter().eq([mention]);
+        let names = match why {
+            Why::Ambiguous => format!("@{}", users.join(" / @")),
+            _ => users.iter().map(|user| self.name_of(user)).collect::<Vec<_>>().join(", "),
+        };
+        // The page has these sentences.
+        let key = match (why, is_alone) {
+            (Why::Unknown, _) => return None,
+            (Why::Ambiguous, _) => "{{mention}} notifies nobody: choose {{names}}.",
+            (Why::NoOtherMember, _) => "{{mention}} notifies nobody: you are its only member.",
+            (Why::TooMany, true) => {
+                "{{mention}} is not notified: the message mentions too many people."
+            }
+            (Why::TooMany, false) => {
+                "{{mention}} does not notify {{names}}: the message mentions too many people."
+            }
+            (Why::NotInRoom, true) => "{{mention}} is not notified: not in the room.",
+            (Why::NotInRoom, false) => "{{mention}} does not notify {{names}}: not in the room.",
+            (Why::Disabled, true) => "{{mention}} is not notified: the account is disabled.",
+            (Why::Disabled, false) => {
+                "{{mention}} does not notify {{names}}: the account is disabled."
+            }
+        };
+        let (sentence, mention) =
+            (self.language.translation_of(key)?, format!("@{}", self.name_of(mention)));
+        Some(self.language.fill(sentence, &[("mention", &mention), ("names", &names)]))
     }
+
+    fn name_of(self, user: &str) -> String {
+        self.people.of_user(user).unwrap_or(user).into()
+    }
+}
+
+/// The notice of an old reminder that names this `room` and this English `reason`.
+fn old_not_sent(room: &str, reason: &str) -> Notice {
+    match (room, reason) {
+        ("a former colleague", "the account was removed") => Notice::RecipientRemoved,
+        (_, "it was not imported") => Notice::NotImported { room: room.into() },
+        _ => Notice::NotSent { room: room.into(), reason: reason.into(), values: [].into() },
+    }
+}
+
+/// The mention that a `line` of an old reminder reports.
+fn old_missed(line: &str) -> Option<Missed> {
+    let (subject, cause) = line.strip_prefix("• @")?.rsplit_once(": ")?;
+    let why = match cause {
+        "you are its only member" => Why::NoOtherMember,
+        "the message mentions too many people" => Why::TooMany,
+        "not in the room" => Why::NotInRoom,
+        "the account is disabled" => Why::Disabled,
+        _ => cause.starts_with("choose @").then_some(Why::Ambiguous)?,
+    };
+    let (mention, users) = if let Some(mention) = subject.strip_suffix(" notifies nobody") {
+        (mention, cause.trim_start_matches("choose @").split(" or @"))
+    } else {
+        let alone = subject.strip_suffix(" is not notified").map(|mention| (mention, mention));
+        let (mention, names) = alone.or_else(|| subject.split_once(" does not notify "))?;
+        (mention, names.split(", "))
+    };
+    Some(Missed { mention: mention.into(), why, users: users.map(String::from).collect() })
 }
 
 fn is_link(text: &str) -> bool {

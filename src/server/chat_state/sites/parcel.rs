@@ -17,8 +17,8 @@ use crate::server::chat_state::marks::Followed;
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_9};
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
@@ -276,6 +276,7 @@ impl MarkEditor<'_> {
                 Mark::Timer(timer) => timers.push(Timer {
                     quote: timer.quote.filter(|_| self.now.has_rules(V0_7)),
                     link_preview: timer.link_preview.filter(|_| self.now.has_rules(V0_8)),
+                    notice: timer.notice.filter(|_| self.now.has_rules(V0_9)),
                     ..timer
                 }),
                 Mark::Saved(index @ 1..) => _ = own.saved.insert(index, room_id),

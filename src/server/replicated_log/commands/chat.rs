@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency, must_all_run};
 use crate::domain::content::controls::Panel;
 use crate::domain::content::extras::Extras;
+use crate::domain::content::notice::without_notice;
 use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
@@ -108,7 +109,7 @@ impl LogEngine {
         if planted::ack_before_commit() {
             self.send_ack(core, conn, &entry, step);
         }
-        entry.content = Content::Text(content);
+        entry.content = Content::Text(without_notice(content));
         self.forward_request(core, conn, session, entry, step);
         Ok(())
     }

@@ -24,6 +24,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         timer.link_preview =
             storage.people.has_link_previews().then(|| preview.with_picture(None).into());
     }
+    if let TimerRequest::Set(timer) = &mut asked {
+        timer.notice = None;
+    }
     let mut entry = request.entry(&asked);
     match asked {
         TimerRequest::List => {

@@ -195,3 +195,47 @@ fn a_device_is_owed_the_last_unread_message_of_each_room_that_its_account_wants_
     );
     assert_eq!(team.owed(), [""; 0]);
 }
+
+#[test]
+fn only_a_server_writes_a_notice_and_an_edit_removes_it() {
+    let mut team = Team::with_key();
+    team.leap(1_800_000_000_000);
+    let alice = team.cluster.connect("n1");
+    team.log_in(&alice, "alice", json!({"password": "sesame", "secret": Secret::named("later")}));
+    team.done(&alice, "PROFILE", "", json!({"language": "de"}));
+    team.done(&alice, "PUSH", "", subscription("alice"));
+    team.done(&alice, "ROOM", "", json!({"title": "board"}));
+    team.done(&alice, "JOIN_ROOM", "board", json!({}));
+    let now_ms = team.cluster.node("n3").log_engine().unwrap().storage.log_time_ms();
+    let newest = |team: &mut Team| {
+        let page = team.done(&alice, "HISTORY", "alice+alice", json!({}));
+        let messages = page["messages"].as_array().unwrap();
+        let message = messages.iter().max_by_key(|message| message["seq"].as_u64()).unwrap();
+        (message["seq"].clone(), message["content"].as_str().unwrap().to_string())
+    };
+    let timer = json!({"kind": "set", "id": "t", "what": "message", "at": now_ms + 2000, "text": "the plan"});
+    team.done(&alice, "TIMER", "board", timer);
+    team.done(&alice, "ROOM", "board", json!({"archived": true}));
+    team.cluster.advance(5000);
+    let (index, content) = newest(&mut team);
+    assert!(
+        content.contains(r##";+roundtable/notice={"key":"not_sent","room":"#board","##),
+        "{content}"
+    );
+    let told = team.owed().concat();
+    assert!(
+        told.starts_with("Nicht an #board gesendet: Dieser Raum") && told.ends_with("\n\nthe plan"),
+        "{told}"
+    );
+
+    let plain = |text: &str| format!("\u{1}TAGS +roundtable/reminder\u{1}{text}");
+    team.done(&alice, "EDIT", "alice+alice", json!({"index": index, "text": "mine"}));
+    assert_eq!(newest(&mut team).1, plain("mine"));
+    team.say(&alice, "alice+alice", &content);
+    assert_eq!(newest(&mut team).1, plain(content.rsplit('\u{1}').next().unwrap()));
+    let timer = json!({"kind": "set", "id": "u", "what": "reminder", "at": now_ms, "text": "tea", "notice": {"key": "recipient_removed"}});
+    team.done(&alice, "TIMER", "", timer);
+    team.cluster.advance(4000);
+    assert_eq!(newest(&mut team).1, plain("tea"));
+    team.check_states();
+}
