@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
-import { sentenceOf } from "../chat/admin/audit_acts.js";
+import { sentenceOf, sentencesOf } from "../chat/admin/audit_acts.js";
 import { useLanguage } from "../chat/text/language.js";
 
 const shown = (act) => sentenceOf(act, { actor: "ann", user: "bob", room: "#plans" }).join("");
@@ -26,4 +26,13 @@ test("an act without a translation, and an unknown one, stay English", () => {
   useLanguage("de", "de", {});
   assert.equal(shown("invited {user} to {room}"), "ann invited bob to #plans");
   assert.equal(shown("praised {user} in {room}"), "ann praised bob in #plans");
+});
+
+test("a record is drawn by its keys, and by its phrase only if it has none that the page knows", () => {
+  const drawn = (record) => sentencesOf(record, () => ({ actor: "ann", user: "bob", room: "#plans" })).map((parts) => parts.join(""));
+  const states = ["ann set #plans to be private", "ann set #plans to be archived"];
+  assert.deepEqual(drawn({ act: "reworded", keys: ["set_private", "set_archived"] }), states);
+  assert.deepEqual(drawn({ act: "set {room} to be private, archived" }), states);
+  assert.deepEqual(drawn({ act: "reworded", keys: ["deleted_by_retention"], values: { count: "1" } }), ["ann deleted 1 old message by retention"]);
+  assert.deepEqual(drawn({ act: "praised {user}", keys: ["praised"] }), ["ann praised bob"]);
 });

@@ -1,11 +1,14 @@
 //! AUDIT: who has changed accounts, rights and members.
 
+mod act;
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::act::Act;
 use crate::domain::Index;
-
-/// The act of `roundtable confirm-time`. In its entry, [`Record::ms`] is the time that the operator has seen.
-pub(crate) const TIME_CONFIRMED: &str = "confirmed the time after a jump of the clock";
 
 /// AUDIT from an admin or an operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,13 +41,19 @@ pub(crate) struct AuditPage {
 pub(crate) struct Record {
     /// The index of its entry.
     pub(crate) index: Index,
-    /// The log time, in milliseconds since 1970.
+    /// The log time, in milliseconds since 1970. In the entry of [`Act::ConfirmedTime`], the time that the operator has seen.
     pub(crate) ms: u64,
     /// The user who has acted; empty for an operator.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) by: String,
-    /// A phrase in which `{user}` and `{room}` stand for the next two fields.
+    /// A phrase in which `{user}` and `{room}` stand for the fields of these names.
     pub(crate) act: String,
+    /// The key of each [`Act`] in the phrase. Empty before the rules of version 0.9.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) keys: Vec<String>,
+    /// The other values in the phrase, by name. Empty before the rules of version 0.9.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) values: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) user: String,
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -54,9 +63,38 @@ pub(crate) struct Record {
     pub(crate) deleted: u64,
 }
 
+impl Act {
+    /// The record of this act, whose phrase has these `values`.
+    pub(crate) fn with(self, values: &[(&str, &dyn Display)]) -> Record {
+        let values: BTreeMap<String, String> =
+            values.iter().map(|(name, value)| ((*name).into(), value.to_string())).collect();
+        let is_one = values.get("count").is_some_and(|count| count == "1");
+        let template = self.template().replace("(s)", if is_one { "" } else { "s" });
+        // A value is never searched for names in braces.
+        let parts = template.split_inclusive('}').map(|part| {
+            let named = part.strip_suffix('}').and_then(|part| part.split_once('{'));
+            let filled = named.and_then(|(text, name)| Some([text, values.get(name)?].concat()));
+            filled.unwrap_or_else(|| part.into())
+        });
+        let (act, keys) = (parts.collect(), vec![<&str>::from(self).into()]);
+        Record { act, keys, values, ..Record::default() }
+    }
+}
+
+impl From<Act> for Record {
+    fn from(act: Act) -> Self {
+        act.with(&[])
+    }
+}
+
 impl Record {
-    pub(crate) fn new(act: impl Into<String>, user: &str, room: &str) -> Self {
-        Self { act: act.into(), user: user.into(), room: room.into(), ..Self::default() }
+    pub(crate) fn new(act: impl Into<Self>, user: &str, room: &str) -> Self {
+        Self { user: user.into(), room: room.into(), ..act.into() }
+    }
+
+    /// Whether this is a record of `act`, which has no values. That also works for old records.
+    pub(crate) fn is(&self, act: Act) -> bool {
+        self.act == act.template()
     }
 
     pub(crate) fn phrase(&self) -> String {

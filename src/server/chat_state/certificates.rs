@@ -16,7 +16,7 @@ use super::audit::Trail;
 use super::upgrade::RulesVersion::{V0_5, V0_6};
 use super::{Denial, Effect, Now};
 use crate::domain::ClusterId;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::certificate::{CertificateRequest, NameStatus, Plan};
 pub(crate) use schedule::Order;
 use schedule::{Attempts, WEEK_MS};
@@ -198,7 +198,7 @@ impl Certificates {
         };
         match Some(change).filter(is_known) {
             Some(CertificateEntry::Asked { cluster, request }) => {
-                trail.note(self.change(cluster, request).map(|act| Record::new(act, "", "")));
+                trail.note(self.change(cluster, request));
             }
             Some(CertificateEntry::Attempt { name, stage }) if !self.is_empty() => {
                 self.advance(name, stage, now.ms);
@@ -217,7 +217,7 @@ impl Certificates {
     }
 
     /// Returns the act for the audit trail, if something has changed.
-    fn change(&mut self, cluster: ClusterId, request: CertificateRequest) -> Option<String> {
+    fn change(&mut self, cluster: ClusterId, request: CertificateRequest) -> Option<Record> {
         self.names.values_mut().for_each(|it| it.attempts.urge());
         match request {
             CertificateRequest::Start(plan) if self.plan().is_none_or(|it| *it.0 != plan) => {
@@ -229,24 +229,24 @@ impl Certificates {
                 if self.plan.as_ref().is_some_and(|it| it.directory != *directory) {
                     self.names.values_mut().for_each(|it| it.attempts = Attempts::default());
                 }
-                let act =
-                    format!("accepted the terms of {directory} for the certificates of {domain}");
+                let act = Act::StartedOrderingCertificates
+                    .with(&[("url", &directory), ("domain", &domain)]);
                 self.plan = Some(plan);
                 Some(act)
             }
             CertificateRequest::TakeOver { from } if self.owner == Some(from) => {
                 self.owner = Some(cluster);
-                Some(format!("took over the certificates of the chat {from}"))
+                Some(Act::TookOverCertificates.with(&[("chat", &from)]))
             }
             CertificateRequest::Renew if self.owner == Some(cluster) => {
                 for named in self.names.values_mut() {
                     named.renew_ms = AT_ONCE;
                     named.attempts.drop_issued_order();
                 }
-                Some("asked for new certificates".into())
+                Some(Act::AskedNewCertificates.into())
             }
             CertificateRequest::Stop => {
-                self.owner.take().map(|_| "stopped ordering certificates".into())
+                self.owner.take().map(|_| Act::StoppedOrderingCertificates.into())
             }
             _ => None,
         }

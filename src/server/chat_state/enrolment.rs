@@ -9,7 +9,7 @@ use super::upgrade::RulesVersion::V0_4;
 use super::{Denial, Effect, Now};
 use crate::domain::NodeId;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::Act;
 
 /// The most tokens that are remembered. The one that expires first makes room for another.
 const TOKENS_MAX: usize = 100;
@@ -72,7 +72,7 @@ impl JoinTokens {
                 }
                 let expires_ms = now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
                 tokens.insert(token, JoinToken { expires_ms, used_by: None });
-                "made a token for a new server".into()
+                Act::MadeServerToken.into()
             }
             EnrolEntry::Redeem { token, attempt, server }
                 if self.why_no_enrolment(now, &token, &attempt).is_none() =>
@@ -80,11 +80,11 @@ impl JoinTokens {
                 if self.0.get_mut(&token).and_then(|it| it.used_by.replace(attempt)).is_some() {
                     return Effect::Duplicate;
                 }
-                format!("used a token to give the key to the server {server}")
+                Act::UsedServerToken.with(&[("server", &server)])
             }
             _ => return Effect::Refused(Denial::NotAllowed),
         };
-        trail.note(Record::new(act, "", ""));
+        trail.note(act);
         Effect::Noted
     }
 }

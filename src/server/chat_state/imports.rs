@@ -25,7 +25,7 @@ use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
 };
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::import::{
     EMOJI_UPLOADER, Fact, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline,
     PostKey, Readers, Runs, StoredFile, StoredPart, Survey,
@@ -220,13 +220,14 @@ impl Imports {
                 }
                 account.is_restricted =
                     role == Role::Guest && !unrestricted && editor.now.has_rules(V0_4);
-                editor.add_account(&name, account, "");
+                editor.add_account(&name, account, None);
                 if role > Role::Member {
-                    editor.trail.note_always(Record::new(
-                        format!("imported the account {{user}} as {role}"),
-                        &name,
-                        "",
-                    ));
+                    let act = if role == Role::Admin {
+                        Act::ImportedAccountAsAdmin
+                    } else {
+                        Act::ImportedAccountAsModerator
+                    };
+                    editor.trail.note_always(Record::new(act, &name, ""));
                 }
                 seq
             }

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::upgrade::RulesVersion::V0_8;
 use super::{Change, Decoded, Now, Overview, ReplicatedStorage};
 use crate::domain::Index;
-use crate::domain::content::audit::TIME_CONFIRMED;
+use crate::domain::content::audit::Act;
 use crate::domain::timestamp::{JUMP_MS, is_jump};
 
 /// The id of the NOOP whose timestamp has jumped.
@@ -181,7 +181,7 @@ impl ReplicatedStorage {
         let now = self.now;
         let noop_id = matches!(entry.change(), Change::Noop(_)).then_some(&*entry.message_id);
         let is_confirmation = match entry.change() {
-            Change::Audit(record) => record.act == TIME_CONFIRMED && !is_jump(record.ms, now.ms),
+            Change::Audit(record) => record.is(Act::ConfirmedTime) && !is_jump(record.ms, now.ms),
             _ => noop_id == Some(CONFIRMATION_ID),
         };
         let jumped_at = (noop_id == Some(JUMP_ID)).then_some(&*entry.sender_id);

@@ -20,6 +20,7 @@ use super::accounts::ways_in::Audited;
 use super::upgrade::RulesVersion::{V0_5, V0_6, V0_7};
 use super::{Account, Denial, Noted, Now, People, PeopleEditor};
 use crate::domain::content::Role;
+use crate::domain::content::audit::Act;
 use crate::domain::content::mail::{Email, OwnAddress};
 use crate::domain::refusal_text::sentence;
 use crate::domain::{Key, Secret, Token, TokenId};
@@ -421,7 +422,7 @@ impl PeopleEditor<'_> {
                     mailbox.owe(Purpose::Reset, now_ms);
                     if self.now.has_rules(V0_7) {
                         self.trail.act_as(self.people, ANONYMOUS);
-                        self.note("asked for a link to reset the password of {user}", &name);
+                        self.note(Act::AskedForResetLink, &name);
                     }
                 }
                 return Ok(true);
@@ -430,12 +431,12 @@ impl PeopleEditor<'_> {
         let act = match (&change, session) {
             (Change::Invite { .. }, _) => {
                 session.map_or(Ok(()), |it| self.people.must_be(Role::Admin, it))?;
-                Some("invited {user} by mail")
+                Some(Act::InvitedByMail)
             }
             // An address leads to a new password, which would outlive the token of a program.
             (Change::Set { .. }, Some(session)) => {
                 self.people.must_be_person(session)?;
-                Some("set the e-mail address of {user}")
+                Some(Act::SetEmailAddress)
             }
             _ => None,
         };

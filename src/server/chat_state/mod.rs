@@ -39,7 +39,7 @@ use crate::domain::content::ancestry::terms::TermEnds;
 mod apply;
 #[cfg(feature = "import")]
 pub(crate) mod archive;
-mod audit;
+pub(crate) mod audit;
 pub(crate) mod certificates;
 mod chain;
 pub(crate) mod change;

@@ -9,7 +9,7 @@ use super::audit::Trail;
 use super::retention::{Retentions, end_by_setting};
 use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::Act;
 use crate::domain::content::settings::{Text, is_secret};
 use crate::domain::{ClusterId, Index};
 
@@ -81,11 +81,15 @@ impl ChatSettings {
         }
         for (name, choice) in choices {
             let act = match &choice.text {
-                None => format!("unset the setting {name}"),
-                Some(_) if is_secret(&name) => format!("changed the setting {name}"),
-                Some(Text(text)) => format!("changed the setting {name} to {text}"),
+                None => Act::UnsetSetting.with(&[("setting", &name)]),
+                Some(_) if is_secret(&name) => {
+                    Act::ChangedSecretSetting.with(&[("setting", &name)])
+                }
+                Some(Text(text)) => {
+                    Act::ChangedSetting.with(&[("setting", &name), ("value", &text)])
+                }
             };
-            trail.note(Record::new(act, "", ""));
+            trail.note(act);
             if let (Some(Text(value)), None) = (&choice.text, choice.of) {
                 end_by_setting(&mut self.retentions, &name, value);
             }

@@ -18,7 +18,7 @@ pub(crate) mod trial;
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::{Release, Role};
 use crate::domain::refusal_text::sentence;
 use crate::domain::{Kind, Message};
@@ -142,11 +142,10 @@ impl ReplicatedStorage {
 
 /// The audit trail's record of the entry `id`, with which the rules of `version` begin.
 fn record_of(version: RulesVersion, id: &str) -> Record {
-    let reader = version.oldest_reader();
-    let how = match id {
-        _ if version < V0_9 => format!("upgraded to {reader}, and a new feature is now in use"),
-        TRIAL_OVER_ID => format!("let the trial of {reader} end"),
-        _ => format!("finished the upgrade to {reader}"),
+    let act = match id {
+        _ if version < V0_9 => Act::UsedNewFeature,
+        TRIAL_OVER_ID => Act::LetTrialEnd,
+        _ => Act::FinishedUpgrade,
     };
-    Record::new(format!("{how}: the servers cannot go back to an earlier version"), "", "")
+    act.with(&[("version", &version.oldest_reader())])
 }

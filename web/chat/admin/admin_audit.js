@@ -1,21 +1,20 @@
 // The view in which an admin reads who has changed accounts, rights and members.
 
-import { sentenceOf } from "./audit_acts.js";
+import { sentencesOf } from "./audit_acts.js";
 import { fullTime, shortTime } from "../text/times.js";
 import { button, form, hint } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { t, tc } from "../text/language.js";
 
-/** @typedef {{ms: number, act: string, by?: string, user?: string, room?: string}} AuditRecord */
+/** @typedef {{ms: number, act: string, keys?: string[], values?: Record<string, string>, by?: string, user?: string, room?: string}} AuditRecord */
 
 /** @param {AuditRecord} record */
-function recordRow({ ms, by, act, user = "", room }) {
+function recordRow(record) {
+  const { ms, by, user = "", room } = record;
   const named = (/** @type {string} */ text) => element("bdi", {}, text);
   const actor = by || tc("the actor of an audit record", "An operator");
-  // One change of a room may set several states. Each gets its own sentence.
-  const [, start, states] = /^(set \{room\} to be )(.+)/.exec(act) ?? [];
-  const acts = states?.split(", ").map((state) => start + state) ?? [act];
-  const parts = acts.flatMap((phrase, index) => [index > 0 ? " · " : "", ...sentenceOf(phrase, { actor: named(actor), user: named(user), room: named(`#${room}`) })]);
+  const sentences = sentencesOf(record, () => ({ actor: named(actor), user: named(user), room: named(`#${room}`) }));
+  const parts = sentences.flatMap((sentence, index) => [index > 0 ? " · " : "", ...sentence]);
   return element("li", {}, element("p", {}, ...parts), element("small", { title: fullTime(ms) }, shortTime(ms)));
 }
 

@@ -1,78 +1,88 @@
-//! The words for the changes of rooms and roles.
+//! The acts for the changes of rooms and roles.
 
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{AccessChange, ModeChange, Rule};
+use crate::domain::content::{AccessChange, ModeChange, Role, Rule};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::rooms::membership::MemberChange;
-
-pub(crate) const SUCCESSION: &str = "left {room} without a moderator, so {user} became one";
-const INVITATION: &str = "invited {user} to {room}";
-const REMOVAL: &str = "removed {user} from {room}";
 
 /// `None` for what gives and takes no right.
 pub(crate) fn of_member(change: MemberChange, user: &str, room: &str) -> Option<Record> {
     let act = match change {
         MemberChange::Follow(_) | MemberChange::Unfollow => return None,
-        MemberChange::Admit(_) => INVITATION,
-        MemberChange::Exclude | MemberChange::End => REMOVAL,
-        MemberChange::Moderate(true) => "made {user} a moderator of {room}",
-        MemberChange::Moderate(false) => "made {user} an ordinary member of {room}",
+        MemberChange::Admit(_) => Act::InvitedToRoom,
+        MemberChange::Exclude | MemberChange::End => Act::RemovedFromRoom,
+        MemberChange::Moderate(true) => Act::MadeModerator,
+        MemberChange::Moderate(false) => Act::MadeOrdinaryMember,
     };
     Some(Record::new(act, user, room))
 }
 
 pub(crate) fn of_access(change: &AccessChange, room: &str) -> Record {
     let (act, user) = match change {
-        AccessChange::Public => ("made {room} public", ""),
-        AccessChange::Private => ("made {room} private", ""),
-        AccessChange::Open => ("made {room} writable", ""),
-        AccessChange::ReadOnly => ("made {room} read-only", ""),
-        AccessChange::Archived => ("archived {room}", ""),
-        AccessChange::Invite(user) => (INVITATION, &**user),
-        AccessChange::Exclude(user) => (REMOVAL, &**user),
+        AccessChange::Public => (Act::MadePublic, ""),
+        AccessChange::Private => (Act::MadePrivate, ""),
+        AccessChange::Open => (Act::MadeWritable, ""),
+        AccessChange::ReadOnly => (Act::MadeReadOnly, ""),
+        AccessChange::Archived => (Act::ArchivedRoom, ""),
+        AccessChange::Invite(user) => (Act::InvitedToRoom, &**user),
+        AccessChange::Exclude(user) => (Act::RemovedFromRoom, &**user),
     };
     Record::new(act, user, room)
 }
 
-/// The role of `account`, as a record names it.
-pub(crate) fn role_of(account: &Account) -> String {
-    format!("{}{}", if account.is_restricted { "restricted " } else { "" }, account.role)
+/// The acts that add an account with the role of `account`, and that give this role to an existing one.
+pub(crate) fn of_role(account: &Account) -> (Act, Act) {
+    match account.role {
+        Role::Guest if account.is_restricted => {
+            (Act::AddedAccountAsRestrictedGuest, Act::GaveRoleRestrictedGuest)
+        }
+        Role::Guest => (Act::AddedAccountAsGuest, Act::GaveRoleGuest),
+        Role::Member => (Act::AddedAccountAsMember, Act::GaveRoleMember),
+        Role::Moderator => (Act::AddedAccountAsModerator, Act::GaveRoleModerator),
+        Role::Admin => (Act::AddedAccountAsAdmin, Act::GaveRoleAdmin),
+    }
 }
 
 pub(crate) fn of_room(change: &RoomChange, room: &str) -> Option<Record> {
     let states = [
-        (change.private, ["public", "private"]),
-        (change.archived, ["not archived", "archived"]),
-        (change.default, ["no default room", "a default room"]),
+        (change.private, [Act::SetPublic, Act::SetPrivate]),
+        (change.archived, [Act::SetNotArchived, Act::SetArchived]),
+        (change.default, [Act::SetNoDefaultRoom, Act::SetDefaultRoom]),
     ];
-    let set: Vec<_> =
-        states.iter().filter_map(|(is, words)| Some(words[usize::from((*is)?)])).collect();
-    (!set.is_empty())
-        .then(|| Record::new(format!("set {{room}} to be {}", set.join(", ")), "", room))
+    let set = states.iter().filter_map(|(is, acts)| Some(acts[usize::from((*is)?)]));
+    set.map(|act| Record::new(act, "", room)).reduce(|mut all, next| {
+        all.act += &next.act.replace("set {room} to be", ",");
+        all.keys.extend(next.keys);
+        all
+    })
 }
 
 pub(crate) fn of_mode(change: &ModeChange, room: &str) -> Option<Record> {
-    let (verb, rule) = match change {
+    let (is_set, rule) = match change {
         ModeChange::Moderator(_) | ModeChange::Member(_) => return None,
         ModeChange::OpenTopic => {
-            return Some(Record::new("unlocked the topic of {room}", "", room));
+            return Some(Record::new(Act::UnlockedTopic, "", room));
         }
-        ModeChange::FixedTopic => return Some(Record::new("locked the topic of {room}", "", room)),
-        ModeChange::Rule(rule) => ("set", rule),
-        ModeChange::NoRule(rule) => ("removed", rule),
+        ModeChange::FixedTopic => return Some(Record::new(Act::LockedTopic, "", room)),
+        ModeChange::Rule(rule) => (true, rule),
+        ModeChange::NoRule(rule) => (false, rule),
     };
-    let (what, user) = match rule {
-        Rule::InviteOnly => ("the rule invite-only", ""),
-        Rule::Moderated => ("the rule moderated", ""),
-        Rule::Secret => ("the rule secret", ""),
-        Rule::Key(_) => ("a key", ""),
-        Rule::Limit(_) => ("a limit of users", ""),
-        Rule::Ban(mask) => ("a ban of {user}", &**mask),
-        Rule::BanException(mask) => ("an exception from bans for {user}", &**mask),
-        Rule::InviteException(mask) => ("an exception from invite-only for {user}", &**mask),
-        Rule::Voice(user) => ("a voice for {user}", &**user),
-        Rule::Invited(user) => ("an invitation for {user}", &**user),
+    let (set, removed, user) = match rule {
+        Rule::InviteOnly => (Act::SetRuleInviteOnly, Act::RemovedRuleInviteOnly, ""),
+        Rule::Moderated => (Act::SetRuleModerated, Act::RemovedRuleModerated, ""),
+        Rule::Secret => (Act::SetRuleSecret, Act::RemovedRuleSecret, ""),
+        Rule::Key(_) => (Act::SetKey, Act::RemovedKey, ""),
+        Rule::Limit(_) => (Act::SetLimitUsers, Act::RemovedLimitUsers, ""),
+        Rule::Ban(mask) => (Act::SetBan, Act::RemovedBan, &**mask),
+        Rule::BanException(mask) => {
+            (Act::SetExceptionFromBans, Act::RemovedExceptionFromBans, &**mask)
+        }
+        Rule::InviteException(mask) => {
+            (Act::SetExceptionFromInviteOnly, Act::RemovedExceptionFromInviteOnly, &**mask)
+        }
+        Rule::Voice(user) => (Act::SetVoice, Act::RemovedVoice, &**user),
+        Rule::Invited(user) => (Act::SetInvitation, Act::RemovedInvitation, &**user),
     };
-    Some(Record::new(format!("{verb} {what} in {{room}}"), user, room))
+    Some(Record::new(if is_set { set } else { removed }, user, room))
 }

@@ -9,10 +9,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::upgrade::RulesVersion::V0_9;
 use super::{Effect, Now, People, Rights};
 use crate::domain::Index;
 use crate::domain::content::Role;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 
 pub(crate) mod acts;
 
@@ -22,7 +23,6 @@ const RECORDS_MAX: usize = 5000;
 const VISIT_MS: u64 = 60 * 60 * 1000;
 /// What retention deletes in one room within a day is one record.
 const DAY_MS: u64 = 24 * VISIT_MS;
-const VISIT: &str = "read the private room {room} as an admin";
 /// What stands for an erased account. No user can have this name.
 const ERASED: &str = "(erased)";
 
@@ -48,6 +48,14 @@ struct Actor {
     is_admin: bool,
     /// False for an import, whose records would push out all others, and for what another site has recorded.
     is_recorded: bool,
+}
+
+/// `record` as the log and the trail store it: before the rules of version 0.9, without keys and values.
+pub(crate) fn storable(mut record: Record, now: Now) -> Record {
+    if !now.has_rules(V0_9) {
+        (record.keys, record.values) = Default::default();
+    }
+    record
 }
 
 impl Trail {
@@ -82,7 +90,9 @@ impl Trail {
 
     /// Applies an AUDIT.
     pub(super) fn note_record(&mut self, record: Record) -> Effect {
-        if record.act != VISIT || !self.has_visited(&record.by, &record.room, self.now.ms) {
+        if !record.is(Act::ReadPrivateRoom)
+            || !self.has_visited(&record.by, &record.room, self.now.ms)
+        {
             self.push(record);
         }
         Effect::Noted
@@ -102,10 +112,13 @@ impl Trail {
         } else if list.len() >= RECORDS_MAX {
             list.pop_front();
         }
-        let messages = if deleted == 1 { "message" } else { "messages" };
-        let place = if room_id.is_empty() { "" } else { " in {room}" };
-        let act = format!("deleted {deleted} old {messages}{place} by retention");
-        list.push_back(Record { index, ms, deleted, ..Record::new(act, "", room_id) }.into());
+        let act = if room_id.is_empty() {
+            Act::DeletedByRetention
+        } else {
+            Act::DeletedInRoomByRetention
+        };
+        let record = Record::new(act.with(&[("count", &deleted)]), "", room_id);
+        list.push_back(Record { index, ms, deleted, ..storable(record, self.now) }.into());
     }
 
     fn push(&mut self, record: Record) {
@@ -113,6 +126,7 @@ impl Trail {
         if list.len() >= RECORDS_MAX {
             list.pop_front();
         }
+        let record = storable(record, self.now);
         list.push_back(Record { index: self.now.index, ms: self.now.ms, ..record }.into());
     }
 
@@ -125,12 +139,12 @@ impl Trail {
         now_ms: u64,
     ) -> Option<Record> {
         (rights.reads_as_admin(user, room_id) && !self.has_visited(user, room_id, now_ms))
-            .then(|| Record { by: user.into(), ..Record::new(VISIT, "", room_id) })
+            .then(|| Record { by: user.into(), ..Record::new(Act::ReadPrivateRoom, "", room_id) })
     }
 
     fn has_visited(&self, user: &str, room_id: &str, now_ms: u64) -> bool {
         let mut recent = self.of_admins.iter().rev().take_while(|it| it.ms + VISIT_MS > now_ms);
-        recent.any(|it| it.room == room_id && it.by == user && it.act == VISIT)
+        recent.any(|it| it.room == room_id && it.by == user && it.is(Act::ReadPrivateRoom))
     }
 
     /// What was done to `user` loses the name. What it has done keeps it, or an admin could hide behind a second account.
@@ -158,8 +172,34 @@ impl Trail {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::super::ReplicatedStorage;
+    use super::super::upgrade::RulesVersion::V0_8;
     use super::*;
+
+    #[test]
+    fn a_record_has_keys_and_values_only_under_the_rules_of_0_9() {
+        let change = serde_json::from_value(json!({"private": true, "default": false})).unwrap();
+        let setting = Act::ChangedSetting.with(&[("setting", &"{value}"), ("value", &"{setting}")]);
+        let with_keys = json!([
+            {"act": "deleted 1 old message by retention", "deleted": 1, "keys": ["deleted_by_retention"], "values": {"count": "1"}},
+            {"act": "changed the setting {value} to {setting}", "keys": ["changed_setting"], "values": {"setting": "{value}", "value": "{setting}"}},
+            {"act": "set {room} to be private, no default room", "room": "a", "keys": ["set_private", "set_no_default_room"]},
+        ]);
+        for rules in [V0_8, V0_9] {
+            let mut trail = Trail::default();
+            trail.advance(Now { rules, ..Now::default() });
+            trail.note_always(acts::of_room(&change, "a").unwrap());
+            trail.note_record(setting.clone());
+            trail.note_retention("", 1);
+            let mut expected: Vec<Record> = serde_json::from_value(with_keys.clone()).unwrap();
+            for record in expected.iter_mut().filter(|_| rules == V0_8) {
+                (record.keys, record.values) = Default::default();
+            }
+            assert_eq!(trail.records(1, 10, |_| true), expected);
+        }
+    }
 
     #[test]
     fn a_busy_member_pushes_out_no_record_of_an_operator_and_pages_miss_none() {

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use super::MessageStorage;
 use crate::domain::content::Deletion;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::ids::partners;
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
@@ -107,11 +107,8 @@ impl MessageEditor<'_> {
         };
         let deleted = self.messages.delete(room_id, place, seq);
         if deleted && author != *user {
-            let record = Record::new(
-                format!("deleted message {place} of {{user}} in {{room}}"),
-                &author,
-                room_id,
-            );
+            let record =
+                Record::new(Act::DeletedMessage.with(&[("number", &place)]), &author, room_id);
             self.trail.note(record);
         }
         if deleted { Effect::Deleted(place) } else { Effect::Duplicate }

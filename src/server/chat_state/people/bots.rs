@@ -1,6 +1,7 @@
 //! What the replicated state has for bots: their slash commands, and how far each has handled its events.
 
 use super::People;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::bots::{BotCommand, BotCommands, Delivered, Delivery};
 use crate::domain::refusal_text::sentence;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
@@ -19,13 +20,13 @@ impl People {
         &mut self,
         name: String,
         command: BotCommand,
-    ) -> Result<String, Denial> {
+    ) -> Result<Record, Denial> {
         if !self.now.has_rules(V0_6) {
             return Err(Denial::NotAllowed);
         }
         if command.bot.is_empty() {
             self.team.commands.remove(&name);
-            return Ok(format!("removed the command /{name}"));
+            return Ok(Act::RemovedCommand.with(&[("command", &format!("/{name}"))]));
         }
         if !self.account(&command.bot).ok_or(Denial::NoAccount)?.is_bot() {
             return Err(Denial::Forbidden(sentence!("only a bot of this site can have a command")));
@@ -35,7 +36,7 @@ impl People {
                 "bots have 200 commands already; remove one first"
             )));
         }
-        let act = format!("gave the command /{name} to {{user}}");
+        let act = Act::GaveCommand.with(&[("command", &format!("/{name}"))]);
         self.team.commands.insert(name, command);
         Ok(act)
     }

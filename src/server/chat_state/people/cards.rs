@@ -7,6 +7,7 @@ use jiff::tz::TimeZone;
 
 use super::People;
 use crate::domain::Message;
+use crate::domain::content::audit::Act;
 use crate::domain::content::home::{Card, CardChange, QuietHours};
 use crate::domain::content::personal::TimedStatus;
 use crate::domain::content::{Naming, Role};
@@ -62,7 +63,7 @@ impl PeopleEditor<'_> {
         let is_news = std::mem::replace(known, display_name) != *known;
         self.people.index(user);
         if is_news && user != entry.sender_id {
-            self.note("changed the profile of {user}", user);
+            self.note(Act::ChangedProfile, user);
         }
         Ok(is_news)
     }

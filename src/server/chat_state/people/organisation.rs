@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::People;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::Role;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::bots::BotCommands;
 use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::domain::emoji::LOGO;
@@ -100,16 +101,16 @@ impl People {
 
 impl PeopleEditor<'_> {
     /// Makes the upload `file` of `user` the emoji `name`, or removes the emoji. Returns the act for the audit trail.
-    fn change_emoji(&mut self, user: &str, name: &str, file: Index) -> Result<String, Denial> {
+    fn change_emoji(&mut self, user: &str, name: &str, file: Index) -> Result<Record, Denial> {
         if file == 0 {
             self.files.set_emoji(name, 0);
         } else {
             self.files.add_emoji(self.people, user, name, file)?;
         }
         Ok(match file {
-            _ if name == LOGO => "changed the team's logo".into(),
-            0 => format!("removed the emoji :{name}:"),
-            _ => format!("added the emoji :{name}:"),
+            _ if name == LOGO => Act::ChangedTeamLogo.into(),
+            0 => Act::RemovedEmoji.with(&[("emoji", &format!(":{name}:"))]),
+            _ => Act::AddedEmoji.with(&[("emoji", &format!(":{name}:"))]),
         })
     }
 
@@ -126,7 +127,7 @@ impl PeopleEditor<'_> {
         let act = match change {
             TeamChange::Name { name } => {
                 self.people.name_team(name);
-                "named the team".into()
+                Act::NamedTeam.into()
             }
             TeamChange::Emoji { name, file } => self.change_emoji(&entry.sender_id, &name, file)?,
             TeamChange::Logo { file } => self.change_emoji(&entry.sender_id, LOGO, file)?,
@@ -134,38 +135,38 @@ impl PeopleEditor<'_> {
                 let count = members.len();
                 self.people.change_group(&name, members)?;
                 if count == 0 {
-                    format!("removed the group @{name}")
+                    Act::RemovedGroup.with(&[("group", &format!("@{name}"))])
                 } else {
-                    format!("set the members of the group @{name} ({count})")
+                    Act::SetMembersGroup.with(&[("group", &format!("@{name}")), ("number", &count)])
                 }
             }
             TeamChange::Meeting { url } => {
                 let act = if url.is_empty() {
-                    "removed the meeting service".into()
+                    Act::RemovedMeetingService.into()
                 } else {
-                    format!("named the meeting service {url}")
+                    Act::NamedMeetingService.with(&[("url", &url)])
                 };
                 self.people.set_meeting(url);
                 act
             }
             TeamChange::Language { language } => {
                 self.people.set_team_language(language);
-                "changed the team's language".into()
+                Act::ChangedTeamLanguage.into()
             }
             TeamChange::LinkPreviews { enabled } => {
                 self.people.team.link_previews = enabled;
-                if enabled { "turned previews of links on" } else { "turned previews of links off" }
+                if enabled { Act::TurnedPreviewsLinksOn } else { Act::TurnedPreviewsLinksOff }
                     .into()
             }
             TeamChange::Command { name, command } => {
                 let bot = command.bot.clone();
                 let act = self.people.set_command(name, command)?;
-                self.note(&act, &bot);
+                self.note(act, &bot);
                 return Ok(true);
             }
             TeamChange::Revoke { id } => {
                 invitations.remove(&id);
-                "revoked an invitation for many".into()
+                Act::RevokedInvitationForMany.into()
             }
             TeamChange::Invite { .. } if invitations.len() >= INVITATIONS_MAX => {
                 return Err(Denial::TooManyInvitations);
@@ -174,10 +175,10 @@ impl PeopleEditor<'_> {
                 let expires_ms = self.now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
                 let by = self.now.has_rules(V0_5).then(|| entry.sender_id.clone());
                 invitations.entry(id).or_insert(OpenInvitation { expires_ms, uses, used: 0, by });
-                format!("made an invitation for up to {uses}")
+                Act::MadeInvitationForMany.with(&[("number", &uses)])
             }
         };
-        self.note(&act, "");
+        self.note(act, "");
         Ok(true)
     }
 }

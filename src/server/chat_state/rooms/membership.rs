@@ -4,7 +4,7 @@
 
 use super::members::{Member, Rank};
 use super::old_lists;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::{Follow, Role};
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
@@ -127,7 +127,7 @@ impl RoomEditor<'_> {
         }
         let is_bot = |user: &&String| !self.people.account(user).is_some_and(Account::has_owner);
         if let Some(user) = able().map(|it| it.0).min_by_key(is_bot).cloned() {
-            self.trail.note_always(Record::new(acts::SUCCESSION, &user, room_id));
+            self.trail.note_always(Record::new(Act::LeftWithoutModerator, &user, room_id));
             self.change_unrecorded(&user, room_id, MemberChange::Moderate(true));
         }
     }

@@ -198,10 +198,12 @@ impl Publisher<'_> {
 pub(super) fn act_of(subject: &Subject, to: &str) -> audit::Record {
     let name = &*subject.name;
     match subject.class {
-        Class::Site if name == to => audit::Record::new(format!("kept the site {name}"), "", ""),
-        Class::Site => audit::Record::new(format!("began to remove the site {name}"), "", ""),
-        Class::Person => audit::Record::new(format!("sent {{user}} to the site {to}"), name, ""),
-        _ => audit::Record::new(format!("sent {{room}} to the site {to}"), "", name),
+        Class::Site if name == to => audit::Act::KeptSite.with(&[("site", &name)]),
+        Class::Site => audit::Act::BeganRemovingSite.with(&[("site", &name)]),
+        Class::Person => {
+            audit::Record::new(audit::Act::MovedAccount.with(&[("site", &to)]), name, "")
+        }
+        _ => audit::Record::new(audit::Act::MovedRoom.with(&[("site", &to)]), "", name),
     }
 }
 

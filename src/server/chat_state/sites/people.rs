@@ -217,7 +217,7 @@ impl ReplicatedStorage {
         account.timed_status.clone_from(&person.timed_status);
         match self.people.account_mut(name) {
             Ok(known) => *known = account,
-            Err(_) => self.edit_people().add_account(name, account, ""),
+            Err(_) => self.edit_people().add_account(name, account, None),
         }
         if is_changed {
             self.edit_people().follow_rights(name);

@@ -30,7 +30,6 @@ pub(crate) use crate::domain::content::sites::Standing;
 
 /// The most sites of a chat, with the removed ones.
 const SITES_MAX: usize = 1000;
-const RESUMED: &str = "resumed the links after a restore";
 const STILL_HEARD: &str = "that site is still heard, here or through another site; remove it without --lost, which loses nothing";
 
 /// The record of a site.
@@ -222,7 +221,7 @@ impl ReplicatedStorage {
                 self.publisher().found_again(*first, rooms, last);
                 self.take_record(&Class::Site.of(&other.0), &first_record(*other));
                 self.publisher().begin(Standing::CatchingUp);
-                self.trail.note_always(audit::Record::new(RESUMED, "", ""));
+                self.trail.note_always(audit::Act::ResumedLinks.into());
             }
             _ if self.sites.is_empty() => return Err(Denial::Site("this cluster is not a site")),
             (Turn::Describe(site), Standing::Linked | Standing::CatchingUp) => {
@@ -252,7 +251,7 @@ impl ReplicatedStorage {
                 self.sites.lacks_names =
                     self.now.has_rules(V0_8) && *directory.first() == directory.own;
                 self.publisher().begin(Standing::CatchingUp);
-                self.trail.note_always(audit::Record::new(RESUMED, "", ""));
+                self.trail.note_always(audit::Act::ResumedLinks.into());
             }
             (Turn::Resume(_) | Turn::Rejoin { .. }, Standing::Linked | Standing::CatchingUp) => {}
             (Turn::CaughtUp, Standing::CatchingUp) => {
@@ -283,11 +282,7 @@ impl ReplicatedStorage {
             Some(own) if self.stamps().version(&subject) == 0 => {
                 let site = Site { chat: own.chat, since_ms: self.now.ms, ..site };
                 self.take_record(&subject, &first_record((name.into(), site)));
-                self.trail.note_always(audit::Record::new(
-                    format!("linked the site {name}"),
-                    "",
-                    "",
-                ));
+                self.trail.note_always(audit::Act::LinkedSite.with(&[("site", &name)]));
                 return Ok(());
             }
             _ => "a site has or had this name; choose another one",
@@ -323,7 +318,7 @@ impl ReplicatedStorage {
         };
         self.take_record(&subject, &record.into());
         is_lost.then(|| self.publisher().begin(Standing::CatchingUp));
-        self.trail.note_always(audit::Record::new(format!("removed the site {name}"), "", ""));
+        self.trail.note_always(audit::Act::RemovedSite.with(&[("site", &name)]));
         Ok(())
     }
 }

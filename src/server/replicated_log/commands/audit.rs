@@ -4,11 +4,12 @@
 use super::account::operator_session;
 use super::presence::NOBODY;
 use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step, must_all_run};
-use crate::domain::content::audit::{AuditPage, AuditRequest, Record, TIME_CONFIRMED};
+use crate::domain::content::audit::{Act, AuditPage, AuditRequest, Record};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Content, Index, Kind, Message};
+use crate::server::chat_state::audit::storable;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::replicated_log::queries::names::meaning;
@@ -39,8 +40,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let AuditRequest { before, name, accepted, confirmed_ms } =
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
-    let confirmation = confirmed_ms.map(|ms| Record { ms, ..Record::new(TIME_CONFIRMED, "", "") });
-    let consequence = || Record::new(format!("accepted: {accepted}"), "", "");
+    let confirmation = confirmed_ms.map(|ms| Record { ms, ..Act::ConfirmedTime.into() });
+    let consequence = || Act::AcceptedConsequence.with(&[("consequence", &accepted)]);
     if let Some(record) = confirmation.or_else(|| (!accepted.is_empty()).then(consequence)) {
         if !session.is_empty() || accepted.len() > ACCEPTED_BYTES_MAX {
             let rule = format!(
@@ -51,7 +52,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         check_id(msg)?;
         must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
         let request = Request { session: author, ..request };
-        let entry = request.entry(&record);
+        let entry = request.entry(&storable(record, engine.storage.now));
         return engine.submit_change(core, request, author, entry);
     }
     engine.must_be_current(&conn.to_string(), msg)?;
@@ -97,7 +98,9 @@ pub(crate) fn note_visit(
         engine.forward(
             NOBODY,
             &session,
-            Message::of(Kind::Audit, "").with_id(id).with_content(&record),
+            Message::of(Kind::Audit, "")
+                .with_id(id)
+                .with_content(&storable(record, engine.storage.now)),
             step,
         );
     }
@@ -106,14 +109,14 @@ pub(crate) fn note_visit(
 /// Leader: records the `change` of members that it has just appended. A cluster without accounts is not made to need version 0.4 for it.
 pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step: &Step) {
     let act = match change {
-        MemberContent::Add { id, .. } => format!("added the server {id}"),
-        MemberContent::Remove { id } => format!("removed the server {id}"),
+        MemberContent::Add { id, .. } => Act::AddedServer.with(&[("server", id)]),
+        MemberContent::Remove { id } => Act::RemovedServer.with(&[("server", id)]),
         _ => return,
     };
     if engine.storage.now.has_rules(V0_4)
         || engine.storage.count_accounts() > 0 && engine.log.member_before(UPGRADE_SINCE).is_none()
     {
-        let entry = Message::of(Kind::Audit, "").with_content(&Record::new(act, "", ""));
+        let entry = Message::of(Kind::Audit, "").with_content(&storable(act, engine.storage.now));
         let step = &engine.clocks.corrected(step);
         engine.appender().append_own(entry, step);
     }

@@ -8,7 +8,7 @@
 
 use super::Account;
 use crate::domain::TokenId;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::login::Meaning;
 use crate::domain::content::operation::UnsettledTokens;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
@@ -79,21 +79,21 @@ impl PeopleEditor<'_> {
         name: Option<&str>,
         meaning: Meaning,
     ) -> Result<Effect, Denial> {
-        let whose = if let Some(name) = name {
+        let act = if let Some(name) = name {
             let account = self.people.account_mut(name)?;
             if account.tokens_before_0_6.is_none() {
                 return Err(Denial::Forbidden("the age of this account's tokens is known"));
             }
             account.settled_as = Some(meaning);
-            "{user}"
+            Act::SettledOldTokens
         } else {
             let accounts = self.people.accounts.values_mut();
             for account in accounts.filter(|account| account.tokens_before_0_6.is_some()) {
                 account.settled_as.get_or_insert(meaning);
             }
-            "all remaining accounts"
+            Act::SettledAllOldTokens
         };
-        let act = format!("gave the old tokens of {whose} the meaning of {meaning}");
+        let act = act.with(&[("version", &meaning)]);
         self.trail.note(Record::new(act, name.unwrap_or_default(), ""));
         Ok(Effect::Managed)
     }

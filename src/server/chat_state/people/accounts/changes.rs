@@ -2,7 +2,7 @@
 
 use super::ways_in::Audited;
 use super::{Account, AccountEntry, Login};
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, Registration, Role};
 use crate::domain::ids::Name;
 use crate::domain::{Index, Message, TokenId};
@@ -37,7 +37,11 @@ impl PeopleEditor<'_> {
                 self.add_account(
                     user,
                     account,
-                    if is_invited { " with an invitation link" } else { " by registering" },
+                    Some(if is_invited {
+                        Act::AddedAccountByInvitation
+                    } else {
+                        Act::AddedAccountByRegistering
+                    }),
                 );
                 self.edit_rooms().enter_default_rooms(user);
                 Ok(login)
@@ -97,7 +101,7 @@ impl PeopleEditor<'_> {
                     let mut account = Account::new(seq, role);
                     account.set_login(&login, seq, now_ms);
                     account.is_restricted = restricts && role == Role::Guest;
-                    self.add_account(&name, account, "");
+                    self.add_account(&name, account, None);
                     self.edit_rooms().enter_default_rooms(&name);
                     old_lists::confine(&mut self.edit_rooms(), &name);
                 }
@@ -106,37 +110,37 @@ impl PeopleEditor<'_> {
                 let account = self.people.account_mut(&name)?;
                 account.set_login(&login, seq, now_ms);
                 account.doubt_address();
-                self.note("reset the password of {user}", &name);
+                self.note(Act::ResetPassword, &name);
             }
             A::Role { name, role } => {
                 let account = self.people.account_mut(&name)?;
                 let new = (role, restricts && role == Role::Guest);
                 let is_news = (account.role, account.is_restricted) != new;
                 (account.role, account.is_restricted) = new;
-                let act = format!("gave {{user}} the role {}", acts::role_of(account));
-                self.note(&act, &name);
+                let (_, act) = acts::of_role(account);
+                self.note(act, &name);
                 (is_news || !self.now.has_rules(V0_5)).then(|| self.follow_role(&name));
             }
             A::Disable { name, disabled } => {
                 let account = self.people.account_mut(&name)?;
                 let is_news = account.is_disabled != disabled;
                 (account.is_disabled, account.password_since) = (disabled, seq);
-                self.note(if disabled { "disabled {user}" } else { "enabled {user}" }, &name);
+                self.note(if disabled { Act::DisabledAccount } else { Act::EnabledAccount }, &name);
                 is_news.then(|| self.follow_rights(&name));
             }
             A::Remove { name } => {
                 self.remove_account(&name, seq)?;
-                self.note("removed the account {user}", &name);
+                self.note(Act::RemovedAccount, &name);
             }
             A::Erase { name } => {
                 self.erase_account(&name, seq)?;
                 self.trail.erase_from_trail(&name);
-                self.note("removed the account {user} with its messages", &name);
+                self.note(Act::ErasedAccount, &name);
             }
             A::Token { name, token } => {
                 self.people.account_mut(&name)?.add_token(token, asked.device, self.now)?;
                 if !is_of_operator || !token.id.is_lasting() {
-                    self.note("made a token for {user}", &name);
+                    self.note(Act::MadeToken, &name);
                 }
             }
             A::Revoke { name, token } => self.revoke(&name, token.as_deref(), is_of_operator)?,
@@ -164,15 +168,15 @@ impl PeopleEditor<'_> {
             |it: &str| serde_json::from_value(it.into()).is_ok_and(TokenId::is_lasting);
         match digits {
             Some(digits) if is_of_operator && is_lasting(digits) => {}
-            Some(_) => self.note("revoked a token of {user}", name),
-            None => self.note("revoked all tokens of {user}", name),
+            Some(_) => self.note(Act::RevokedToken, name),
+            None => self.note(Act::RevokedAllTokens, name),
         }
         Ok(())
     }
 
-    /// The free `name` belongs to `account` from now on, and no longer to a guest. `how` ends its record.
-    pub(crate) fn add_account(&mut self, name: &str, account: Account, how: &str) {
-        self.note(&format!("added the account {{user}} as {}{how}", acts::role_of(&account)), name);
+    /// The free `name` belongs to `account` from now on, and no longer to a guest. Without an `act`, its record names its role.
+    pub(crate) fn add_account(&mut self, name: &str, account: Account, act: Option<Act>) {
+        self.note(act.unwrap_or(acts::of_role(&account).0), name);
         self.marks.forget_notes(name);
         self.people.sessions.free_name(name);
         self.people.accounts.insert(name.into(), account);
@@ -193,7 +197,7 @@ impl PeopleEditor<'_> {
     }
 
     /// Records an `act` that concerns the account `name`.
-    pub(crate) fn note(&mut self, act: &str, name: &str) {
+    pub(crate) fn note(&mut self, act: impl Into<Record>, name: &str) {
         self.trail.note(Record::new(act, name, ""));
     }
 }

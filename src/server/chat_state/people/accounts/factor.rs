@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use super::Login;
 use crate::domain::content::Registration;
+use crate::domain::content::audit::Act;
 use crate::domain::content::login::FactorSecret;
 use crate::domain::{Index, TokenId};
 use crate::network::backoff::Backoff;
@@ -120,11 +121,7 @@ impl PeopleEditor<'_> {
         let Some(account) = self.people.accounts.get_mut(user).filter(|_| replaces) else {
             return Ok(login);
         };
-        let act = if new.is_some() {
-            "set a second factor for {user}"
-        } else {
-            "removed the second factor of {user}"
-        };
+        let act = if new.is_some() { Act::SetSecondFactor } else { Act::RemovedSecondFactor };
         account.factor = new;
         account.end_logins(seq);
         self.note(act, user);

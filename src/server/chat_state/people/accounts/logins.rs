@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ways_in::{Audited, WayIn};
 use super::{Account, KnownToken};
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::login::{Meaning, Passwords};
 use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
@@ -268,9 +268,9 @@ impl PeopleEditor<'_> {
                 self.people.account_mut(&name).map(|account| {
                     account.require_factor(required, seq);
                     let act = if required {
-                        "required a second factor of {user}"
+                        Act::RequiredSecondFactor
                     } else {
-                        "made the second factor of {user} optional"
+                        Act::MadeSecondFactorOptional
                     };
                     self.trail.note(Record::new(act, &name, ""));
                     Effect::Managed
@@ -278,7 +278,7 @@ impl PeopleEditor<'_> {
             }
             (LoginEntry::Reset { name }, _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
-                    self.trail.note(Record::new("reset the second factor of {user}", &name, ""));
+                    self.trail.note(Record::new(Act::ResetSecondFactor, &name, ""));
                     // The lost phone may be logged in.
                     if account.factor.take().is_some() {
                         account.end_logins(seq);
@@ -328,13 +328,17 @@ impl PeopleEditor<'_> {
         self.trail.act_as(self.people, name);
         if let Some((_, proof)) = link {
             self.people.account(name).ok_or(NO_LINK)?.check_link(*proof, self.now.ms)?;
-            self.note("linked {user} to the identity provider", name);
+            self.note(Act::LinkedIdentityProvider, name);
         } else if self.people.account(name).is_some() || self.people.is_erasing(name) {
             return Err(NAME_TAKEN);
         } else if self.now.has_rules(V0_5) && !self.people.is_for_newcomers(name) {
             return Err(FORMER_NAME);
         } else {
-            self.add_account(name, Account::new(seq, Role::Member), " by signing on");
+            self.add_account(
+                name,
+                Account::new(seq, Role::Member),
+                Some(Act::AddedAccountBySigningOn),
+            );
             self.edit_rooms().enter_default_rooms(name);
         }
         let account = self.people.account_mut(name)?;

@@ -22,6 +22,7 @@
 use super::KnownToken;
 use super::logins::Source;
 use crate::domain::TokenId;
+use crate::domain::content::audit::Act;
 use crate::server::chat_state::PeopleEditor;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 
@@ -93,10 +94,10 @@ impl PeopleEditor<'_> {
     /// Records `change` of the account `name`.
     pub(crate) fn audit_way_in(&mut self, change: Audited, name: &str) {
         let act = match change {
-            Audited::PasswordChanged => "changed the password of {user}",
-            Audited::PasswordChosenWithLink => "chose the password of {user} with a link",
-            Audited::AddressRemoved => "removed the e-mail address of {user}",
-            Audited::OwnTokenMade => "made a token for {user}",
+            Audited::PasswordChanged => Act::ChangedPassword,
+            Audited::PasswordChosenWithLink => Act::ChosePasswordWithLink,
+            Audited::AddressRemoved => Act::RemovedEmailAddress,
+            Audited::OwnTokenMade => Act::MadeToken,
         };
         if self.now.has_rules(V0_6) {
             self.note(act, name);

@@ -5,7 +5,7 @@
 
 use super::Account;
 use crate::domain::TokenId;
-use crate::domain::content::audit::Record;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
 use crate::domain::webhook::Webhook;
@@ -50,12 +50,12 @@ impl PeopleEditor<'_> {
         match self.people.account(name) {
             Some(account) if account.takes_webhooks() => {}
             Some(_) => return Err(Denial::AccountExists),
-            None => self.add_account(name, Account::new(self.now.index, Role::Member), ""),
+            None => self.add_account(name, Account::new(self.now.index, Role::Member), None),
         }
         let account = self.people.account_mut(name)?;
         account.add_token(token, String::new(), self.now)?;
         account.tokens.entry(token.id).and_modify(|known| known.webhook = Some(webhook.clone()));
-        self.trail.note(Record::new("made a webhook for {user} in {room}", name, &webhook.room));
+        self.trail.note(Record::new(Act::MadeWebhook, name, &webhook.room));
         self.edit_rooms().change_unrecorded(name, &webhook.room, MemberChange::Admit(Rank::Writer));
         Ok(())
     }
