@@ -3,7 +3,8 @@
 import tarfile
 
 from tests.harness.browser import ENTER, PASSWORD, Case
-from tests.harness.servers import ROOT, Client, Proxy
+from tests.harness.languages import preferring
+from tests.harness.servers import ROOT, Client, Proxy, until
 
 PASSWORD_OF_HANA = "made-up password of hana é"
 # The page's version, how often the page has fetched itself, and whether it offers a reload.
@@ -91,3 +92,56 @@ class Upgrade(Case):
         page.wait_for("[name=keep-address] .outcome", "keeps working")
         self.assertNotIn("address", change_password(page))
         self.assertTrue(address(PASSWORD)["confirmed"])
+
+
+class Trial(Case):
+    def test_only_an_admin_finishes_the_upgrade_from_0_8(self):
+        chat = self.cluster(["127.0.0.1"])
+        [server] = chat.servers
+        server.kill()
+        with tarfile.open(ROOT / "tests/releases/data/6d22a646-raft.tar.gz") as archive:
+            archive.extractall(folder := self.folder(), filter="data")
+        server.start(data=folder / "data")
+        chat.wait()
+        chat.add_user("ada", PASSWORD, "--role", "admin")
+        chat.add_user("ben", PASSWORD)
+        ada, ben = (self.enterContext(Client(server, name, PASSWORD, ())) for name in ("ada", "ben"))
+
+        def newest_record():
+            return ada.ask("AUDIT", content={})["content"]["records"][0]
+
+        def open_team(tag):
+            page = self.browser(chat.url() + "#/admin/team", prefs=preferring(tag))
+            # `log_in` waits for an English text.
+            page.wait_for("#name")
+            page.type("#name", "ada")
+            if not page.shows("#password"):
+                page.click("#use-password")
+            page.type("#password", PASSWORD + ENTER)
+            page.wait_for("form[name=upgrade]", "0.9")
+            return page
+
+        with self.assertRaisesRegex(AssertionError, "NOT_ALLOWED"):
+            ben.ask("FINISH_UPGRADE")
+        self.assertNotIn("upgrade", ben.ask("HOME")["content"])
+        self.assertNotIn("keys", newest_record())
+        until("the trial has an end", lambda: "until_ms" in ada.ask("HOME")["content"]["upgrade"])
+
+        german = open_team("de")
+        german.wait_for("form[name=upgrade] li", "Räume")
+        german.screenshot("trial-de")
+
+        page = open_team("en")
+        page.wait_for("form[name=upgrade]", "finishes by itself")
+        page.screenshot("trial")
+        page.click("form[name=upgrade] button")
+        page.wait_for(".question", "cannot go back")
+        page.click(".question .plain")
+        self.assertFalse(ben.ask("HOME")["content"].get("has_rules_0_9"))
+        page.click("form[name=upgrade] button")
+        page.click(".question .danger")
+        page.wait_for("#admin:not(:has(form[name=upgrade])) form[name=team]")
+        self.assertTrue(ben.ask("HOME")["content"]["has_rules_0_9"])
+        self.assertEqual([newest_record()[field] for field in ("by", "keys", "values")], ["ada", ["finished_upgrade"], {"version": "0.9"}])
+        german.click("#admin nav [name=audit]")
+        german.wait_for(".audit li", "das Upgrade auf 0.9 abgeschlossen")

@@ -4,6 +4,7 @@ import { languageOptions } from "../account/language_choice.js";
 import { logoForm } from "./admin_logo.js";
 import { chatUrl } from "../model/chat_url.js";
 import { previewsForm } from "./admin_previews.js";
+import { upgradeForm } from "./admin_upgrade.js";
 import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
@@ -57,7 +58,7 @@ function languageForm(tag) {
 
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
-  const { team, logo, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews } = await ask("HOME");
+  const { team, logo, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews, upgrade } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -70,6 +71,7 @@ export async function teamView(admin) {
     }));
   });
   return [
+    ...(upgrade ? [upgradeForm(admin, upgrade)] : []),
     namingForm(team),
     // While an older server is a member, no account has a language, and the team can have neither a language nor a logo.
     ...(ownLanguage === undefined ? [] : [logoForm(logo), languageForm(teamLanguage)]),

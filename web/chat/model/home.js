@@ -20,6 +20,8 @@ const fresh = () => ({
   isKept: false,
   /** Whether a link to a message needs its stamp, because other sites have other indexes. */
   hasStamps: false,
+  /** Whether the rules of version 0.9 are in force. Until then, the page hides the features that need them. */
+  hasRules0_9: false,
   /** For an admin: whether somebody else was invited, and whether history was imported. */
   hasInvited: false,
   hasImported: false,
@@ -69,7 +71,7 @@ async function load() {
   // The servers report the end of another person's status, but not that of the user's own.
   if (card.status_until) home.refresher.soon(Math.min(Math.max(card.status_until - chatNow(), 1000), WAIT_MS_MAX));
   if (home.version === 0) home.onFirstAnswer?.(answer);
-  Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
+  Object.assign(home, { hasRules0_9: answer.has_rules_0_9 === true, hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));
