@@ -157,6 +157,7 @@ pub(super) fn link(
 }
 
 /// Waits for some time while the `first` site compares its rooms with their mirrors, as after `site resume`. It admits no site until then.
+#[expect(clippy::disallowed_methods, reason = "the shell waits between two looks")]
 fn await_comparison(first: &Servers) -> Result<(), QueryError> {
     const WAIT_MAX: Duration = Duration::from_secs(30);
     let deadline = Instant::now() + WAIT_MAX;

@@ -299,6 +299,7 @@ impl Kind {
 
     /// The row of this type.
     #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
+    #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
     pub(crate) const fn rules(self) -> Rules {
         use Forwarded::ForAnybody;
         use Kind as T;

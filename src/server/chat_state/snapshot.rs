@@ -17,6 +17,8 @@
 //!
 //! The format is JSON lines, so that standard tools can read a snapshot. Indexes and counts are not saved, but rebuilt.
 
+mod version;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read, Write};
@@ -25,6 +27,7 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use self::version::VERSION;
 use super::audit::Trail;
 use super::certificates::Certificates;
 use super::chain::{Chain, Link};
@@ -46,7 +49,6 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
-use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use super::upgrade::trial::Trial;
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
@@ -55,26 +57,6 @@ use crate::domain::content::ancestry::terms::TermEnds;
 use crate::domain::{Incarnation, Index};
 use crate::storage::PackedBytes;
 use crate::storage::history::BlockIds;
-
-/// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
-/// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 12;
-/// The version that is written between a `RULES_0_8` and a `RULES_0_9`. Version 0.8 of the program reads it.
-const VERSION_OF_0_8: u32 = 11;
-/// The version that is written between a `RULES_0_7` and a `RULES_0_8`. Version 0.7 of the program reads it.
-const VERSION_OF_0_7: u32 = 10;
-/// The version that is written between a `RULES_0_6` and a `RULES_0_7`. Version 0.6 of the program reads it.
-const VERSION_OF_0_6: u32 = 9;
-/// The version that is written between a MIGRATE and a `RULES_0_6`. Version 0.5 of the program reads it.
-const VERSION_OF_0_5: u32 = 8;
-/// The version that a [site](super::sites) writes before a MIGRATE. Version 0.4 of the program reads it.
-const VERSION_WITH_LISTS: u32 = 7;
-/// The same for a cluster that is no site.
-const VERSION_WITHOUT_SITES: u32 = 6;
-/// The version that is written before an [UPGRADE](super::upgrade). Version 0.3 of the program reads it.
-const VERSION_BEFORE_UPGRADE: u32 = 5;
-/// The version that is written before the history is [converted](super::messages) to blocks. Version 0.2 of the program reads it.
-const VERSION_WITHOUT_BLOCKS: u32 = 4;
 
 /// The longest line, in bytes. The first one has all accounts, which take some 250 bytes each.
 const LINE_BYTES_MAX: u64 = 512 << 20;
@@ -279,17 +261,7 @@ impl ReplicatedStorage {
         let history = rooms.history.take();
         let pushes = self.pushes.to_saved();
         let head = Head {
-            version: match history {
-                None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.now.has_rules(V0_9) => VERSION,
-                Some(_) if self.now.has_rules(V0_8) => VERSION_OF_0_8,
-                Some(_) if self.now.has_rules(V0_7) => VERSION_OF_0_7,
-                Some(_) if self.now.has_rules(V0_6) => VERSION_OF_0_6,
-                Some(_) if self.now.has_rules(V0_5) => VERSION_OF_0_5,
-                Some(_) if !self.sites.is_empty() => VERSION_WITH_LISTS,
-                Some(_) if self.now.has_rules(V0_4) => VERSION_WITHOUT_SITES,
-                Some(_) => VERSION_BEFORE_UPGRADE,
-            },
+            version: version::of(self, history.is_some()),
             applied: self.now.index,
             log_time_ms: self.now.ms,
             digest: self.chain.digest,
@@ -392,16 +364,8 @@ impl ReplicatedStorage {
             let reason = format!("version {}; this program reads up to {VERSION}", head.version);
             return Err(lines.fault(reason));
         }
-        let rules = match head.version {
-            VERSION => V0_9,
-            VERSION_OF_0_8 => V0_8,
-            VERSION_OF_0_7 => V0_7,
-            VERSION_OF_0_6 => V0_6,
-            VERSION_OF_0_5 => V0_5,
-            VERSION_WITH_LISTS | VERSION_WITHOUT_SITES => V0_4,
-            _ => V0_2,
-        };
         let held_ms = head.jumps.removal_held_ms(head.log_time_ms);
+        let rules = version::rules_of(head.version);
         let now = Now { index: head.applied, ms: head.log_time_ms, held_ms, rules };
         let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
         let mut storage = Self {

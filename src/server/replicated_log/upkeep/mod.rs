@@ -148,19 +148,7 @@ impl LogEngine {
         let is_leader = self.log.state() == ServerState::Leader;
         self.services.push.tick(self.storage.applied(), is_leader, step.now);
         if is_leader {
-            self.appender().found_rules(step);
-            self.keep_time(core, step);
-            self.keep_trial(core, step);
-            settings::push::append_missing_choice(self, core, step);
-            if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
-                self.forget_when_due(core, step);
-            }
-            let Self { storage, log, clocks, pipeline, .. } = self;
-            let appender = &mut Appender { storage, log, clocks, notes: &mut pipeline.appender };
-            self.upkeep.fire_timers(appender, step);
-            self.upkeep.erased.erase_next(appender, core, step);
-            self.copies.start_chain_if_lost(appender, core, step);
-            appender.convert_when_due(step);
+            self.append_what_is_due(core, step);
         }
         self.keeper().read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
@@ -194,6 +182,23 @@ impl LogEngine {
             }
             self.forwards.drop_late_changes(since, NOBODY);
         }
+    }
+
+    /// Leader: appends the entries that no client asks for.
+    fn append_what_is_due(&mut self, core: &mut Core, step: &Step) {
+        self.appender().found_rules(step);
+        self.keep_time(core, step);
+        self.keep_trial(core, step);
+        settings::push::append_missing_choice(self, core, step);
+        if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
+            self.forget_when_due(core, step);
+        }
+        let Self { storage, log, clocks, pipeline, .. } = self;
+        let appender = &mut Appender { storage, log, clocks, notes: &mut pipeline.appender };
+        self.upkeep.fire_timers(appender, step);
+        self.upkeep.erased.erase_next(appender, core, step);
+        self.copies.start_chain_if_lost(appender, core, step);
+        appender.convert_when_due(step);
     }
 
     /// Notes an entry that was applied.

@@ -61,7 +61,7 @@ fn the_trial_ends_after_seven_days_also_across_restarts() {
         chat.restart_at(chat.clock_ms);
         assert_eq!((chat.last_day(), chat.is_finished()), (Some(7), false));
     }
-    assert!(chat.state().to_snapshot().starts_with(br#"{"version":8,"#));
+    assert!(chat.state().to_snapshot().starts_with(br#"{"version":9,"#));
     chat.synchronise(TODAY_MS + 7 * DAY_MS + 10 * MINUTE_MS);
     assert_eq!((chat.last_day(), chat.is_finished()), (None, true));
     assert!(chat.state().to_snapshot().starts_with(br#"{"version":12,"#));
@@ -139,6 +139,8 @@ fn a_room_keeps_its_messages_longer_than_the_chat_until_its_setting_ends() {
     let counts = |chat: &Chat| rooms.map(|room_id| chat.count_in(room_id));
     chat.synchronise(TODAY_MS + 100 * DAY_MS);
     assert_eq!(counts(&chat), [0, 1, 1, 1]);
+    // By then the sessions of the writers have left.
+    chat.cluster.advance(20_000);
     let applied = chat.state().applied();
     chat.cluster.advance(5000);
     assert_eq!(chat.state().applied(), applied, "the leader repeats no FORGET");
