@@ -71,6 +71,8 @@ fn an_action_that_is_never_allowed_fails_the_run() {
 fn a_slip_gets_a_clear_error() {
     expect("--story absent.json", 1, "absent.json: No such file");
     expect("--plant Nothing", 2, "no planted fault \"Nothing\"");
+    expect("--on raft --upgrade-from absent", 2, "--upgrade-from needs --on torture");
+    expect("--on torture --upgrade-from absent", 1, "absent: No such file");
     expect("--allow nothing", 2, "possible values");
 }
 

@@ -132,16 +132,38 @@ impl Clients {
         }
     }
 
-    /// A request of the operator, which must succeed. Returns the content of its answer.
-    pub(super) fn order(&mut self, site: Site, kind: &str, content: Value) -> Checked<Value> {
-        let request = frame(kind, "", content);
+    pub(super) fn ask_as_operator(
+        &mut self,
+        site: Site,
+        kind: &str,
+        content: Value,
+    ) -> Checked<Answer> {
         self.log_in("", site);
-        let mut answer = self.insist("", &request)?;
+        let answer = self.insist("", &frame(kind, "", content))?;
         self.hang_up("");
         self.sessions.remove("");
+        Ok(answer)
+    }
+
+    /// Repeats the order while a server or a site has not yet reported its version.
+    pub(super) fn finish_upgrade(&mut self, site: Site) -> Checked {
+        let end = self.driver.now() + ANSWER_LIMIT;
+        loop {
+            let answer = self.ask_as_operator(site, "FINISH_UPGRADE", json!({}))?;
+            let Some(error) = answer.error() else { return Ok(()) };
+            if !answer.needs_upgrade() || self.driver.now() > end {
+                return Err(Finding::new("FinishUpgrade is refused", error));
+            }
+            self.pause(1000)?;
+        }
+    }
+
+    /// A request of the operator, which must succeed. Returns the content of its answer.
+    pub(super) fn order(&mut self, site: Site, kind: &str, content: Value) -> Checked<Value> {
+        let mut answer = self.ask_as_operator(site, kind, content.clone())?;
         match answer.error() {
             Some(error) if !answer.is_repeat => {
-                Err(Finding::new("order refused", format!("{request} gets {error}")))
+                Err(Finding::new("order refused", format!("{kind} {content} gets {error}")))
             }
             _ => Ok(answer.frame["content"].take()),
         }

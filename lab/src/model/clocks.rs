@@ -2,6 +2,9 @@
 //!
 //! The rules: a message is deleted when it has reached its retention, and a scheduled one is posted when it is due, both by the true
 //! time. After a jump that may take longer. A request for the messages since a time returns each message with that timestamp.
+//! The [trial] of an upgrade ends by the same rules.
+
+mod trial;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,6 +26,8 @@ use crate::sim::time::{
 };
 
 const CONVERSATION: &str = "ann+bob";
+/// The operator may give this room a longer retention.
+const ROOM: &str = "legal";
 /// The servers have reacted to a step after this time.
 const REACTION: Ms = 2500;
 
@@ -32,17 +37,25 @@ pub(crate) enum Step {
     /// For this many minutes later.
     Schedule(u64),
     Time(TimeStep),
+    SayInRoom,
+    FinishUpgrade,
+    /// For this many days, or for ever.
+    KeepRoom(Option<u64>),
 }
 
 impl Step {
     pub(super) fn names() -> Vec<&'static str> {
-        TimeStepKind::VARIANTS.iter().map(Into::into).chain(["Say", "Schedule"]).collect()
+        let own = ["Say", "Schedule", "SayInRoom", "FinishUpgrade", "KeepRoom"];
+        TimeStepKind::VARIANTS.iter().map(Into::into).chain(own).collect()
     }
 
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Say => "Say",
             Self::Schedule(_) => "Schedule",
+            Self::SayInRoom => "SayInRoom",
+            Self::FinishUpgrade => "FinishUpgrade",
+            Self::KeepRoom(_) => "KeepRoom",
             Self::Time(step) => TimeStepKind::from(step).into(),
         }
     }
@@ -56,6 +69,10 @@ impl fmt::Display for Step {
                 write!(f, "ann schedules a message for {minutes} minutes later")
             }
             Self::Time(step) => write!(f, "{step}"),
+            Self::SayInRoom => write!(f, "ann posts a message in {ROOM}"),
+            Self::FinishUpgrade => write!(f, "the upgrade is finished"),
+            Self::KeepRoom(Some(days)) => write!(f, "{ROOM} is kept for {days} days"),
+            Self::KeepRoom(None) => write!(f, "{ROOM} is kept for ever"),
         }
     }
 }
@@ -69,13 +86,14 @@ pub(super) fn draw(seed: u64) -> Story {
         steps.extend((rng.u8(..4) == 0).then_some(Step::Schedule(minutes)));
         steps.push(Step::Time(step));
     }
+    trial::add_steps(&mut steps, &mut stream(seed, "upgrade", 0));
     Story { stage: Stage::Clocks, seed, actions: steps.into_iter().map(Action::Clock).collect() }
 }
 
 /// What the model knows of a message, in true times.
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::struct_field_names, reason = "each time names its unit")]
 struct Written {
+    is_in_room: bool,
     written_ms: u64,
     /// For a scheduled message.
     due_ms: Option<u64>,
@@ -86,10 +104,22 @@ struct Written {
 struct Player {
     clients: Clients,
     written: BTreeMap<Number, Written>,
+    /// The number of the last message.
+    last: Number,
+    /// How long the room keeps its messages. `None` is for ever.
+    room_age_ms: Option<u64>,
+    /// Whether the upgrade's end was ordered or seen.
+    is_finished: bool,
 }
 
 pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
-    let mut player = Player { clients: Clients::new(driver), written: BTreeMap::new() };
+    let mut player = Player {
+        clients: Clients::new(driver),
+        written: BTreeMap::new(),
+        last: 0,
+        room_age_ms: Some(RETENTION_MS),
+        is_finished: false,
+    };
     let mut lines = Vec::new();
     let mut play_all = || -> Checked {
         player.found()?;
@@ -97,7 +127,8 @@ pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
             let Action::Clock(step) = action else { continue };
             if !matches!(step, Step::Time(step) if !player.time().permits(*step)) {
                 lines.push((action.clone(), Ending::Allowed));
-                player.take_step(*step)?;
+                let ending = player.take_step(*step)?;
+                lines.last_mut().into_iter().for_each(|line| line.1 = ending);
                 player.judge()?;
             }
         }
@@ -118,32 +149,42 @@ impl Player {
         self.clients.order(0, "SETTINGS", json!({"values": values}))?;
         self.clients.add_account("bob", Role::Member, 0)?;
         self.clients.sessions.remove("bob");
-        self.clients.add_account("ann", Role::Member, 0)
+        self.clients.add_account("ann", Role::Member, 0)?;
+        self.ask("ROOM", "", json!({"title": ROOM}))?;
+        self.await_trial()
     }
 
     /// A request of ann that must succeed.
-    fn ask(&mut self, kind: &str, content: serde_json::Value) -> Checked<Answer> {
-        let answer = self.clients.insist("ann", &frame(kind, CONVERSATION, content))?;
+    fn ask(&mut self, kind: &str, place: &str, content: serde_json::Value) -> Checked<Answer> {
+        let answer = self.clients.insist("ann", &frame(kind, place, content))?;
         answer.error().map_or(Ok(answer), |error| Err(Finding::new("refused", error)))
     }
 
-    fn take_step(&mut self, step: Step) -> Checked {
-        let (written_ms, number) = (self.time().now_ms, self.written.len() as Number + 1);
+    fn take_step(&mut self, step: Step) -> Checked<Ending> {
+        let (written_ms, number) = (self.time().now_ms, self.last + 1);
         let text = format!("note m{number} v0");
         let due_ms = match step {
-            Step::Say => self.ask("CHAT", text.into()).map(|_| None)?,
+            Step::Say => self.ask("CHAT", CONVERSATION, text.into()).map(|_| None)?,
+            Step::SayInRoom => {
+                self.clients.screen("ann").open(ROOM);
+                self.ask("CHAT", ROOM, text.into()).map(|_| None)?
+            }
             Step::Schedule(minutes) => {
                 let due_ms = written_ms + minutes * MINUTE_MS;
                 let (id, at) = (format!("t{number}"), WALL_START_MS + due_ms);
                 let timer =
                     json!({"kind": "set", "id": id, "what": "message", "at": at, "text": text});
-                self.ask("TIMER", timer).map(|_| Some(due_ms))?
+                self.ask("TIMER", CONVERSATION, timer).map(|_| Some(due_ms))?
             }
-            Step::Time(step) => return self.change_time(step),
+            Step::Time(step) => return self.change_time(step).map(|()| Ending::Allowed),
+            Step::FinishUpgrade => return self.finish_upgrade().map(|()| Ending::Allowed),
+            Step::KeepRoom(days) => return self.keep_room(days),
         };
         let seen_ms = due_ms.is_none().then_some(written_ms);
-        self.written.insert(number, Written { written_ms, due_ms, seen_ms });
-        Ok(())
+        let is_in_room = step == Step::SayInRoom;
+        self.written.insert(number, Written { is_in_room, written_ms, due_ms, seen_ms });
+        self.last = number;
+        Ok(Ending::Allowed)
     }
 
     /// ann is away meanwhile, and returns with a new session.
@@ -162,11 +203,15 @@ impl Player {
 
     /// The timestamp of each message that the servers return for `since_ms`.
     fn history(&mut self, since_ms: u64) -> Checked<BTreeMap<Number, u64>> {
-        let answer = self.ask("HISTORY", json!({"since": since_ms}))?;
-        let chats = each(&answer.frame["content"]["messages"]);
-        Ok(chats
-            .filter_map(|chat| Some((read_chat(chat)?.0, chat["timestamp"].as_u64()?)))
-            .collect())
+        let mut history = BTreeMap::new();
+        for place in [CONVERSATION, ROOM] {
+            let answer = self.ask("HISTORY", place, json!({"since": since_ms}))?;
+            let chats = each(&answer.frame["content"]["messages"]);
+            history.extend(
+                chats.filter_map(|chat| Some((read_chat(chat)?.0, chat["timestamp"].as_u64()?))),
+            );
+        }
+        Ok(history)
     }
 
     /// What is early fails at once. What is late may come within [`ANSWER_LIMIT`].
@@ -174,7 +219,7 @@ impl Player {
         let end = self.clients.driver.now() + ANSWER_LIMIT;
         loop {
             let history = self.history(0)?;
-            match self.compare(&history)? {
+            match self.compare(&history)?.or(self.compare_trial()?) {
                 None => return self.check_timestamps(&history),
                 Some(late) if self.clients.driver.now() > end => return Err(late),
                 Some(_) => self.clients.pause(REACTION)?,
@@ -186,15 +231,22 @@ impl Player {
     fn compare(&mut self, history: &BTreeMap<Number, u64>) -> Checked<Option<Finding>> {
         let (time, mut late) = (self.time(), None);
         for (number, message) in &mut self.written {
-            let Written { written_ms, due_ms, seen_ms } = *message;
+            let Written { is_in_room, written_ms, due_ms, seen_ms } = *message;
+            let age_ms = if is_in_room { self.room_age_ms } else { Some(RETENTION_MS) };
             let finding = |kind| Finding::new(kind, format!("m{number}"));
             match (history.contains_key(number), seen_ms) {
                 (true, None) if due_ms.is_some_and(|ms| time.must_hold(written_ms, ms)) => {
                     return Err(finding("posted early"));
                 }
                 (true, None) => message.seen_ms = Some(time.now_ms),
-                (true, Some(ms)) if time.must_delete(ms) => late = Some(finding("deleted late")),
-                (false, Some(_)) if time.must_keep(written_ms) => {
+                (true, Some(ms))
+                    if age_ms.is_some_and(|age_ms| time.must_delete_after(ms, age_ms)) =>
+                {
+                    late = Some(finding("deleted late"))
+                }
+                (false, Some(_))
+                    if age_ms.is_none_or(|age_ms| time.must_last(written_ms, age_ms)) =>
+                {
                     return Err(finding("deleted early"));
                 }
                 (false, None) if due_ms.is_some_and(|ms| time.must_post(ms)) => {

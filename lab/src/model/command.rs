@@ -8,9 +8,11 @@ use clap::builder::PossibleValuesParser;
 use roundtable::cli::{Outcome, interrupted};
 use roundtable::error::StartError;
 use roundtable::say;
+use strum::VariantArray;
 
+use super::chat::deed::Verb;
 use super::driver::{CANNOT_RUN, Checked, Finding};
-use super::generate::{Sort, draw, with_moves};
+use super::generate::{Sort, draw, draw_trial, with_moves};
 use super::known::{FIXED, KNOWN, Known};
 use super::report::{Tally, narrate};
 use super::runner::Runner;
@@ -69,6 +71,9 @@ pub(crate) struct ModelArgs {
     /// On torture: export and import the chat twice in each history, in place of its faults
     #[arg(long, requires = "seeds_only")]
     moves: bool,
+    /// On torture: upgrade a chat of this program, play each deed in six days on trial, go back, and finish the upgrade
+    #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["moves", "focus", "shrink", "stories", "plant"])]
+    upgrade_from: Option<PathBuf>,
     /// Go on after a history has failed
     #[arg(long)]
     keep_going: bool,
@@ -86,6 +91,25 @@ pub(crate) struct ModelArgs {
     plant: Option<String>,
 }
 
+impl ModelArgs {
+    fn story_of(&self, stage: Stage, seed: u64) -> Story {
+        if self.upgrade_from.is_some() {
+            return draw_trial(seed);
+        }
+        let story = draw(stage, seed, &self.focus);
+        if self.moves { with_moves(story) } else { story }
+    }
+
+    /// The most histories to play in search of a shorter failure. The steps of an upgrade depend on each other, so none may be left out.
+    fn budget(&self, stage: Stage) -> usize {
+        self.shrink.unwrap_or(match stage {
+            _ if self.upgrade_from.is_some() => 0,
+            Stage::Torture => 25,
+            _ => 400,
+        })
+    }
+}
+
 pub(crate) fn run(args: &ModelArgs) -> Result<Outcome, StartError> {
     if let Some(name) =
         args.plant.as_ref().filter(|it| !roundtable::server::planted::plant_everywhere(it))
@@ -94,8 +118,24 @@ pub(crate) fn run(args: &ModelArgs) -> Result<Outcome, StartError> {
     }
     let _ = env_logger::try_init_from_env(env_logger::Env::new().default_filter_or("off"));
     let flags = args.plant.iter().map(|it| format!("--plant={it}")).collect();
-    let runner =
-        Runner { bucket: None, own_store: args.store_flag.clone(), flags, stop: interrupted()? };
+    if args.upgrade_from.is_some() && args.story.is_none() && args.on != [Stage::Torture] {
+        return Err(StartError::Usage("--upgrade-from needs --on torture".into()));
+    }
+    let previous = args
+        .upgrade_from
+        .as_deref()
+        .map(|path| {
+            fs::canonicalize(path)
+                .map_err(|error| StartError::Other(format!("{}: {error}", path.display())))
+        })
+        .transpose()?;
+    let runner = Runner {
+        bucket: None,
+        own_store: args.store_flag.clone(),
+        flags,
+        previous,
+        stop: interrupted()?,
+    };
     let mut batch = Batch { args, runner, tally: Tally::new(args.on.iter().copied()) };
     let holds = match &args.story {
         Some(path) => batch.replay(path),
@@ -135,15 +175,9 @@ impl Batch<'_> {
             .filter(|known| !args.allow.iter().any(|it| it == "all" || it == known.name))
             .collect();
         for (stage, seeds) in args.on.iter().zip(args.seeds.iter().copied().cycle()) {
-            let (budget, mut good) =
-                (args.shrink.unwrap_or(if *stage == Stage::Torture { 25 } else { 400 }), 0);
+            let (budget, mut good) = (args.budget(*stage), 0);
             for seed in (u64::from(args.seed)..).take(seeds) {
-                let story = draw(*stage, seed, &args.focus);
-                if self.play(
-                    if args.moves { with_moves(story) } else { story },
-                    &avoided,
-                    budget,
-                )? {
+                if self.play(args.story_of(*stage, seed), &avoided, budget)? {
                     good += 1;
                 } else if !args.keep_going {
                     return Ok(false);
@@ -161,8 +195,15 @@ impl Batch<'_> {
             holds &= self.still_fails(known)?;
         }
         say!("\n{}", self.tally);
-        let untried = self.tally.never_allowed();
-        if !args.seeds_only && !untried.is_empty() {
+        let (mut untried, is_trial) = (self.tally.never_allowed(), args.upgrade_from.is_some());
+        if is_trial {
+            untried
+                .retain(|name| Verb::VARIANTS.iter().any(|verb| Sort::Deed(*verb).name() == *name));
+        }
+        if is_trial && untried.is_empty() {
+            say!("Each deed was allowed during the trial of the upgrade.");
+        }
+        if (is_trial || !args.seeds_only) && !untried.is_empty() {
             say!("✗ Never allowed, so not tested: {}. Try more --seeds.", untried.join(", "));
             holds = false;
         }
@@ -177,7 +218,10 @@ impl Batch<'_> {
         }
         self.runner.shrink(&mut story, &mut run, avoided, budget)?;
         let path = self.args.into.join(format!("{}-{}.json", story.stage, story.seed));
-        let flags = self.runner.flags.iter().flat_map(|it| [" ", it]).collect::<String>();
+        let mut flags = self.runner.flags.iter().flat_map(|it| [" ", it]).collect::<String>();
+        flags.extend(
+            self.runner.previous.iter().map(|path| format!(" --upgrade-from {}", path.display())),
+        );
         say!("{}, seed {}:\n{}", story.stage, story.seed, narrate(story.stage, &run));
         fs::create_dir_all(&self.args.into)
             .and_then(|()| fs::write(&path, story.to_json()))

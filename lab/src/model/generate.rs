@@ -3,9 +3,12 @@
 //! Each seed has its own weights, and leaves some kinds of action out (swarm testing). So one seed is mostly about members, and another
 //! about messages. The generator follows the model only to choose actions that make sense. It knows no scenario.
 
+mod upgrade;
+
 use fastrand::Rng;
 use strum::VariantArray;
 
+pub(crate) use self::upgrade::draw_trial;
 use super::chat::deed::{Deed, Verb};
 use super::chat::rules::Verdict;
 use super::chat::{Name, Number, Role, Site, conversation};
@@ -62,7 +65,11 @@ impl Sort {
             ![Verb::Upload, Verb::ForwardCopy].contains(it) && !ASIDE.contains(it)
                 || stage == Stage::Torture
         });
-        let events = EventKind::VARIANTS.iter().filter(move |it| it.happens_on(stage));
+        let events = EventKind::VARIANTS.iter().filter(move |kind| match kind {
+            // Real servers have a trial only in the histories of `draw_trial`.
+            EventKind::FinishUpgrade | EventKind::Release if stage == Stage::Torture => false,
+            _ => kind.happens_on(stage),
+        });
         verbs.copied().map(Self::Deed).chain(events.copied().map(Self::Event))
     }
 
@@ -125,8 +132,8 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
     }
     let mut rng = stream(seed, "history", 0);
     let mut urn = Vec::new();
-    let configure = Sort::Event(EventKind::Configure);
-    for sort in Sort::all(stage).filter(|it| *it != configure) {
+    let [configure, finish] = [EventKind::Configure, EventKind::FinishUpgrade].map(Sort::Event);
+    for sort in Sort::all(stage).filter(|sort| ![configure, finish].contains(sort)) {
         let (weight, is_optional) = sort.weight();
         let factor = match focus {
             [] if is_optional => [0, 0, 0, 1, 1, 3][rng.usize(..6)],
@@ -186,6 +193,11 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
         .for_each(|verb| generator.add_own(verb, &mut actions));
     if has(Verb::PostLink) || has(Verb::EnablePreviews) {
         add_previews(&mut actions, stage, &mut stream(seed, "previews", 0));
+    }
+    if stage != Stage::Torture
+        && (focus.is_empty() || focus.iter().any(|name| name == finish.name()))
+    {
+        upgrade::add_finishes(&mut actions, stage, &mut stream(seed, "upgrade", 0));
     }
     Story { stage, seed, actions }
 }
@@ -458,7 +470,7 @@ impl Generator {
             EventKind::TryRestore => Event::TryRestore,
             EventKind::TakeOver => Event::TakeOver,
             EventKind::Move => Event::Move,
-            EventKind::Configure => return None,
+            EventKind::Configure | EventKind::FinishUpgrade | EventKind::Release => return None,
         })
     }
 }

@@ -30,3 +30,4 @@ mod settings;
 mod situation;
 pub(crate) mod story;
 mod stranger;
+pub(crate) mod upgrade;

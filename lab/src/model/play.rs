@@ -5,6 +5,7 @@
 mod events;
 mod forks;
 mod moves;
+mod upgrade;
 
 use serde_json::{Value, json};
 

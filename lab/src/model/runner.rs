@@ -1,6 +1,7 @@
 //! Plays each history on fresh servers, and shrinks one that fails.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 
 use crossbeam_channel::{Receiver, TryRecvError};
 
@@ -20,6 +21,8 @@ pub(super) struct Runner {
     pub(super) own_store: Vec<String>,
     /// Further flags of real servers.
     pub(super) flags: Vec<String>,
+    /// The program of the previous release, which then founds the chats of real servers.
+    pub(super) previous: Option<PathBuf>,
     pub(super) stop: Receiver<()>,
 }
 
@@ -34,7 +37,12 @@ impl Runner {
         } else {
             Store::with_flags(self.own_store.clone())
         };
-        Ok(Box::new(Team::start(store, self.flags.clone(), self.stop.clone())?))
+        Ok(Box::new(Team::start(
+            store,
+            self.flags.clone(),
+            self.previous.clone(),
+            self.stop.clone(),
+        )?))
     }
 
     /// An error means that the history could not be played. If another program has taken a port, it begins again with new ones.

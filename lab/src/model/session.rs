@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::chat::{Name, Site};
 use super::driver::{Checked, Conn, Driver, Ms};
 use super::screen::Screen;
+use super::upgrade::NEEDS_UPGRADE;
 
 /// After this silence a client that waits asks for a sign of life. After three times as long it moves to another server.
 const SILENCE: Ms = 2000;
@@ -50,6 +51,11 @@ impl Answer {
         let content = &self.frame["content"];
         (self.frame["type"] == "ERROR")
             .then(|| format!("{}: {}", text(&content["code"]), text(&content["reason"])))
+    }
+
+    /// Whether it refuses because an upgrade is not finished, or cannot be.
+    pub(super) fn needs_upgrade(&self) -> bool {
+        self.frame["type"] == "ERROR" && self.frame["content"]["cause"] == NEEDS_UPGRADE
     }
 
     /// Whether it refuses only because another site is needed.

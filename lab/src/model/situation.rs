@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::chat::{Chat, Role, Site};
 use super::settings::Settings;
 use super::story::{Cut, Event, EventKind, Mishap, NEWCOMERS, Stage};
+use super::upgrade::Upgrade;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Situation {
     pub(crate) stage: Stage,
     pub(crate) chat: Chat,
     pub(crate) settings: Settings,
+    pub(crate) upgrade: Upgrade,
     pub(crate) sites: BTreeSet<Site>,
     pub(crate) cut: Option<(Site, Cut)>,
     /// The chat at the last backup of each site.
@@ -26,7 +28,11 @@ pub(crate) struct Situation {
 impl EventKind {
     pub(crate) fn happens_on(self, stage: Stage) -> bool {
         match self {
-            Self::AddAccount | Self::Reconnect | Self::Strike | Self::Configure => true,
+            Self::AddAccount
+            | Self::Reconnect
+            | Self::Strike
+            | Self::Configure
+            | Self::FinishUpgrade => true,
             Self::BackUp => matches!(stage, Stage::Sites | Stage::Torture),
             Self::Cut
             | Self::Wait
@@ -44,6 +50,7 @@ impl EventKind {
             | Self::EndTrial
             | Self::TryRestore
             | Self::TakeOver
+            | Self::Release
             | Self::Move => stage == Stage::Torture,
         }
     }
@@ -56,6 +63,7 @@ impl Situation {
             stage,
             chat,
             settings: Settings::default(),
+            upgrade: Upgrade::new(stage),
             sites,
             cut: None,
             backups: BTreeMap::new(),
@@ -77,7 +85,9 @@ impl Situation {
         let is_possible = match event {
             Event::Reconnect(name) => self.chat.people.contains_key(name),
             Event::EndTrial => self.original.is_some(),
-            Event::Configure(site, ..) => lives(site) && self.restored != Some(*site),
+            Event::Configure(site, ..) | Event::FinishUpgrade(site) => {
+                lives(site) && self.restored != Some(*site)
+            }
             _ if self.original.is_some() => false,
             Event::AddAccount(name, site) => {
                 let is_used =
@@ -120,11 +130,17 @@ impl Situation {
                 are_two(site, next) && !self.has_more_alone(*site, &Chat::default())
             }
             Event::BeginTrial | Event::TryRestore | Event::TakeOver => !self.backups.is_empty(),
-            Event::StoreFails(_) | Event::Move => true,
+            Event::StoreFails(_) | Event::Move | Event::Release(_) => true,
         };
         is_possible
+            && self.refuses(event).is_some()
             && self.settings.permits(self.stage, event)
             && EventKind::from(event).happens_on(self.stage)
+    }
+
+    /// Whether the servers must refuse `event`. `None` if they may do either.
+    pub(crate) fn refuses(&self, event: &Event) -> Option<bool> {
+        self.upgrade.refuses(event, &self.settings, self.is_whole())
     }
 
     /// Whether `site` has a room or a message that neither another site nor `backup` has.
@@ -146,6 +162,9 @@ impl Situation {
 
     /// Lets an event happen that it [permits](Self::permits).
     pub(crate) fn apply(&mut self, event: &Event) {
+        if self.refuses(event) == Some(true) {
+            return;
+        }
         match event {
             Event::AddAccount(name, site) => {
                 self.chat.add_person(name, Role::Member, *site);
@@ -192,9 +211,12 @@ impl Situation {
             | Event::Wait
             | Event::StoreFails(_)
             | Event::Configure(..)
+            | Event::FinishUpgrade(_)
+            | Event::Release(_)
             | Event::TryRestore => {}
         }
         self.settings.apply(self.stage, event, self.is_whole());
+        self.upgrade.apply(event, &self.sites, self.is_whole());
     }
 
     /// The next event on the way back to one whole chat, at the end of a history.

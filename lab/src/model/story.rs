@@ -8,6 +8,7 @@ use serde_json::json;
 use super::chat::deed::{Deed, Verb};
 use super::chat::{Chat, Name, Role, Site};
 use super::stranger::{Step, StepKind};
+use super::upgrade::ReleaseStep;
 
 /// The people who are there from the beginning. Their homes are the sites in turn.
 pub(crate) const FOUNDERS: [(&str, Role); 5] = [
@@ -125,6 +126,10 @@ pub(crate) enum Event {
     Move,
     /// The operator of a site sets a setting to this value, or unsets it.
     Configure(Site, String, Option<String>),
+    /// The operator of a site orders the end of the upgrade's trial.
+    FinishUpgrade(Site),
+    /// Only with `--upgrade-from`.
+    Release(ReleaseStep),
 }
 
 #[derive(
@@ -278,6 +283,8 @@ impl fmt::Display for Action {
                 write!(f, "{name} is set to {value} at s{site}")
             }
             Event::Configure(site, name, None) => write!(f, "{name} is unset at s{site}"),
+            Event::FinishUpgrade(site) => write!(f, "the upgrade is finished at s{site}"),
+            Event::Release(step) => write!(f, "{step}"),
             Event::Move => write!(f, "the chat is exported, and imported into a new cluster"),
         }
     }

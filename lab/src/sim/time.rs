@@ -180,8 +180,13 @@ impl TrueTime {
 
     /// Whether a message that was posted at `posted_ms` or later must still be there.
     pub(crate) fn must_keep(&self, posted_ms: u64) -> bool {
-        self.now_ms + TOLERANCE_MS < posted_ms + RETENTION_MS
-            && !self.was_wrong_for(DELETION_WAIT_MS, posted_ms)
+        self.must_last(posted_ms, RETENTION_MS)
+    }
+
+    /// The same for anything that began at `since_ms` or later, and that lasts for `age_ms`.
+    pub(crate) fn must_last(&self, since_ms: u64, age_ms: u64) -> bool {
+        self.now_ms + TOLERANCE_MS < since_ms + age_ms
+            && !self.was_wrong_for(DELETION_WAIT_MS, since_ms)
     }
 
     /// Whether a message that was posted at `posted_ms` or earlier must be gone. Under a wrong clock, its age counts from the correction.
@@ -189,11 +194,20 @@ impl TrueTime {
     /// If a clock stayed ahead for longer than the wait, its correction looks like a clock that falls behind, and passing its date like the
     /// correction of that one. The logs of both histories are equal, so the servers must keep the messages in between as if they were new.
     pub(crate) fn must_delete(&self, posted_ms: u64) -> bool {
-        let periods = self.wrong_periods.iter().filter(|period| period.start <= posted_ms);
+        self.must_delete_after(posted_ms, RETENTION_MS)
+    }
+
+    /// The same in a room that keeps its messages for `age_ms`.
+    pub(crate) fn must_delete_after(&self, posted_ms: u64, age_ms: u64) -> bool {
+        self.must_end(posted_ms, age_ms + DELETION_DELAY_MS)
+    }
+
+    /// The same for anything that began at `since_ms` or earlier, and that ends as soon as it has lasted for `age_ms`.
+    pub(crate) fn must_end(&self, since_ms: u64, age_ms: u64) -> bool {
+        let periods = self.wrong_periods.iter().filter(|period| period.start <= since_ms);
         let passed = self.accepted_dates.iter().filter_map(|(_, passed_ms)| *passed_ms);
-        let counted_ms = periods.map(|period| period.end).chain(passed).fold(posted_ms, u64::max);
-        self.is_steady_for(DELETION_WAIT_MS)
-            && self.now_ms > counted_ms + RETENTION_MS + DELETION_DELAY_MS + TOLERANCE_MS
+        let counted_ms = periods.map(|period| period.end).chain(passed).fold(since_ms, u64::max);
+        self.is_steady_for(DELETION_WAIT_MS) && self.now_ms > counted_ms + age_ms + TOLERANCE_MS
     }
 
     /// Whether a message that was scheduled at `set_ms` for `due_ms` must still wait.

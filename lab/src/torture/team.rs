@@ -11,6 +11,7 @@ mod relay;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind, Read, Write};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
@@ -76,9 +77,14 @@ pub(crate) struct Team {
 }
 
 impl Team {
-    /// Starts three servers with these further `flags`.
-    pub(crate) fn start(store: Store, flags: Vec<String>, stop: Receiver<()>) -> Checked<Self> {
-        let operator = Operator::start(store, flags, stop.clone())?;
+    /// Starts three servers with these further `flags`. They begin with the program of the `previous` release, if that is given.
+    pub(crate) fn start(
+        store: Store,
+        flags: Vec<String>,
+        previous: Option<PathBuf>,
+        stop: Receiver<()>,
+    ) -> Checked<Self> {
+        let operator = Operator::start(store, flags, previous, stop.clone())?;
         Ok(Self {
             operator,
             wires: BTreeMap::new(),

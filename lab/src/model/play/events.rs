@@ -68,12 +68,16 @@ impl Player {
     }
 
     pub(super) fn happen(&mut self, event: &Event) -> Checked {
+        if self.situation.refuses(event) == Some(true) {
+            return self.expect_refusal(event);
+        }
         match event {
             Event::Reconnect(_)
             | Event::Wait
             | Event::Heal
             | Event::Resume(_)
             | Event::Day
+            | Event::FinishUpgrade(_)
             | Event::Configure(..) => {}
             Event::Cut(..) | Event::StoreFails(_) | Event::AddAccount(..) => self.look()?,
             Event::Strike(..) => self.clients.await_recovery()?,
@@ -98,7 +102,10 @@ impl Player {
                 self.clients.order(*site, "SETTINGS", json!({"values": {name: value}}))?;
                 return self.check_settings();
             }
-
+            Event::FinishUpgrade(site) => {
+                return self.clients.finish_upgrade(*site).and_then(|()| self.check_upgrade());
+            }
+            Event::Release(step) => return self.enter_other_cluster(&format!("after {step}")),
             Event::Day => return self.pass_day(),
             Event::Heal | Event::RemoveSite(..) | Event::MovePerson(..) | Event::MoveRoom(..) => {}
             Event::AddAccount(name, site) => self.add_account(name, *site)?,
@@ -148,8 +155,9 @@ impl Player {
         Ok(())
     }
 
-    /// In a whole chat, waits until the servers of each site use the settings of the model.
-    fn check_settings(&mut self) -> Checked {
+    /// In a whole chat, waits until the servers of each site use the rules and the settings of the model.
+    pub(super) fn check_settings(&mut self) -> Checked {
+        self.check_upgrade()?;
         if self.situation.settings.is_unused() || !self.situation.is_whole() {
             return Ok(());
         }

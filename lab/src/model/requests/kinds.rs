@@ -53,7 +53,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Upgrade, K::Migrate, K::Rules0_6], Implied("each new cluster announces its version")),
     (&[K::Rules0_7], Implied("it takes the place of RULES_0_6 in a chat with earlier tokens")),
     (&[K::Rules0_8], Implied("it begins a real cluster, and precedes a jump of the clock that lets a token expire")),
-    (&[K::Rules0_9, K::FinishUpgrade], Implied("it begins a real cluster")),
+    (&[K::Rules0_9, K::FinishUpgrade], Events(&[E::FinishUpgrade])),
     (&[K::LeaveRoom], Left("it ends a subscription and no right; the people of `make sim` send it")),
     (&[K::Forget], Left("the model has no time; `make sim` and `make year` check retention")),
     (&[K::Rename], Left("only guests without an account change their names, and the model has none")),

@@ -19,16 +19,22 @@ use crate::model::story::{Event, Mishap, SERVERS};
 use crate::testkit::process::{self, Server};
 
 mod backups;
+mod releases;
 
 const WAIT_LIMIT: Duration = Duration::from_secs(90);
 /// Deleted files leave the bucket within seconds.
 const SERVER_FLAGS: &str = "--design raft --guests no --file-cache 1 --erase-within 4s";
+/// Each day of an upgrade's trial has snapshots.
+const UPGRADE_FLAG: &str = "--compact-after=20";
 
-/// Servers, and the place of their files and backups.
+/// Servers, and the places of their files and backups.
 #[derive(Default)]
 struct Cluster {
     servers: Vec<Server>,
     place: String,
+    backups: String,
+    /// For the servers and the operator's commands.
+    program: PathBuf,
 }
 
 pub(super) struct Operator {
@@ -40,6 +46,10 @@ pub(super) struct Operator {
     key_flag: String,
     store: Store,
     server_flags: Vec<String>,
+    /// The program of the previous release. If it is given, each cluster begins with it, and has its backups in a folder.
+    previous: Option<PathBuf>,
+    /// How far the servers' clocks are ahead.
+    days: u64,
     clusters: usize,
     stop: Receiver<()>,
     folder: TempDir,
@@ -62,6 +72,7 @@ impl Operator {
     pub(super) fn start(
         store: Store,
         server_flags: Vec<String>,
+        previous: Option<PathBuf>,
         stop: Receiver<()>,
     ) -> Checked<Self> {
         let folder = tempfile::Builder::new().prefix("roundtable-").tempdir()?;
@@ -75,6 +86,8 @@ impl Operator {
             key_flag: format!("--key-file={}", file.display()),
             store,
             server_flags,
+            previous,
+            days: 0,
             clusters: 0,
             stop,
             folder,
@@ -96,12 +109,22 @@ impl Operator {
         fs::create_dir(&folder)?;
         let addresses: Vec<_> =
             (0..size).map(|_| process::free_address()).collect::<io::Result<_>>()?;
-        let own =
-            [self.key_flag.clone(), format!("--files-at={place}"), format!("--backup-to={place}")];
+        let mut backups = place.clone();
+        if self.previous.is_some() {
+            backups = folder.join("backups").display().to_string();
+            fs::create_dir(&backups)?;
+        }
+        let own = [
+            self.key_flag.clone(),
+            format!("--files-at={place}"),
+            format!("--backup-to={backups}"),
+        ];
         let mut flags =
             [&process::peers(&addresses)[..], &own, &self.store.flags, &self.server_flags].concat();
         flags.extend(SERVER_FLAGS.split(' ').map(String::from));
-        let program = env::current_exe()?;
+        flags.extend(self.previous.as_ref().map(|_| UPGRADE_FLAG.into()));
+        flags.extend(self.clock_flag());
+        let program = self.previous.clone().map_or_else(env::current_exe, Ok)?;
         let server = |(number, address)| {
             Server::prepare(
                 program.clone(),
@@ -111,7 +134,7 @@ impl Operator {
                 flags.clone(),
             )
         };
-        Ok(Cluster { servers: (1..).zip(addresses).map(server).collect(), place })
+        Ok(Cluster { servers: (1..).zip(addresses).map(server).collect(), place, backups, program })
     }
 
     /// Kills the servers, and starts them again. Their caches are emptied, as time would do.
@@ -162,7 +185,7 @@ impl Operator {
 
     /// Runs a command of the program, which must succeed, and returns all that it prints.
     fn run(&self, words: &[&str]) -> Checked<String> {
-        let mut command = Command::new(env::current_exe()?);
+        let mut command = Command::new(&self.cluster.program);
         process::hide_options(&mut command);
         let done = command.args(words).arg(&self.key_flag).current_dir(&self.folder).output()?;
         let output = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
@@ -217,6 +240,7 @@ impl Operator {
             Event::TakeOver => self.take_over()?,
             Event::EndTrial => self.end_trial()?,
             Event::Move => self.move_out()?,
+            Event::Release(step) => self.take_release_step(*step)?,
             _ => {}
         }
         Ok(())

@@ -20,14 +20,14 @@ impl Operator {
     }
 
     pub(in super::super) fn try_restore(&self) -> Checked<String> {
-        self.run_with_files(&["backups", "try", &self.cluster.place, "--chat", &self.chat_id()?])
+        self.run_with_files(&["backups", "try", &self.cluster.backups, "--chat", &self.chat_id()?])
     }
 
     /// Restores the last backup of `chat` as the first server of the cluster `new`, and starts all its servers. Returns the former cluster.
     fn restore(&mut self, chat: &str, new: Cluster) -> Checked<Cluster> {
         let old = std::mem::replace(&mut self.cluster, new);
         let data = self.cluster.servers[0].data.clone();
-        let words = ["restore", &old.place, &data.to_string_lossy()];
+        let words = ["restore", &old.backups, &data.to_string_lossy()];
         // An operator names the chat only when asked, so a wrong guess would show.
         match self.run_with_files(&words) {
             Err(it) if it.detail.contains("--chat") => {
