@@ -31,8 +31,9 @@ use line::{Line, Listed};
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let words: Vec<OsString> = words.into_iter().collect();
-    // The released enum of commands has no import and no backups, and only the export of an account.
-    if words.get(1).is_some_and(|it| it == "backups" || it == "export" || it == "import") {
+    // The released enum of commands has only the export of an account, and lacks the other three.
+    let later = ["backups", "confirm-time", "export", "import"];
+    if words.get(1).is_some_and(|word| later.iter().any(|name| word == name)) {
         return roundtable::cli::main(words);
     }
     roundtable::cli::run(words, |line| {

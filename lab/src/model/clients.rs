@@ -10,6 +10,7 @@ use super::driver::{Checked, Driver, Finding, Ms};
 use super::requests::with_role;
 use super::screen::Screen;
 use super::session::{Answer, Session, frame, token_of};
+use super::upgrade::VERSION;
 
 /// How long an answer may take, with the faults that come in between.
 pub(super) const ANSWER_LIMIT: Ms = 90_000;
@@ -143,6 +144,21 @@ impl Clients {
         self.hang_up("");
         self.sessions.remove("");
         Ok(answer)
+    }
+
+    /// Whether the next server of `site` has finished the upgrade, and what its status says of its operation.
+    pub(super) fn has_finished_upgrade(&mut self, site: Site) -> Checked<(bool, Value)> {
+        let operation = self.order(site, "STATUS", json!({}))?["operation"].take();
+        let is_finished = match operation["data_version"].as_str() {
+            _ if operation["upgrade"].is_object() => false,
+            Some(version) => version == VERSION,
+            // A simulated server reports no version, and no upgrade while it replays its first entries.
+            None => {
+                let check = json!({"check": true, "values": {"retain-room": "any=forever"}});
+                !self.ask_as_operator(site, "SETTINGS", check)?.needs_upgrade()
+            }
+        };
+        Ok((is_finished, operation))
     }
 
     /// Repeats the order while a server or a site has not yet reported its version.

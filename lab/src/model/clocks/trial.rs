@@ -8,7 +8,7 @@ use super::{Player, REACTION, ROOM, Step};
 use crate::model::clients::ANSWER_LIMIT;
 use crate::model::driver::{Checked, Finding};
 use crate::model::play::Ending;
-use crate::model::upgrade::{TRIAL_DAYS, VERSION};
+use crate::model::upgrade::TRIAL_DAYS;
 use crate::sim::time::{DAY_MS, TimeStep};
 
 const TRIAL_MS: u64 = TRIAL_DAYS * DAY_MS;
@@ -85,8 +85,8 @@ impl Player {
 
     /// Fails if the trial has ended early. Returns a finding if its end is late.
     pub(super) fn compare_trial(&mut self) -> Checked<Option<Finding>> {
-        let operation = self.clients.order(0, "STATUS", json!({}))?["operation"].take();
-        if operation["data_version"] == VERSION {
+        let (is_finished, operation) = self.clients.has_finished_upgrade(0)?;
+        if is_finished {
             return self.note_finish("the trial ends early").map(|()| None);
         }
         let is_due = self.is_finished || self.time().must_end(0, TRIAL_MS);

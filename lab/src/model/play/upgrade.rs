@@ -6,7 +6,7 @@ use super::{Ending, Player};
 use crate::model::clients::ANSWER_LIMIT;
 use crate::model::driver::{Checked, Finding};
 use crate::model::story::{Action, Event, SERVERS};
-use crate::model::upgrade::{NEEDS_UPGRADE, Progress, VERSION};
+use crate::model::upgrade::{NEEDS_UPGRADE, Progress};
 
 impl Player {
     /// Sends the request of `event`, which the model refuses.
@@ -38,11 +38,9 @@ impl Player {
             let (end, mut agreed) = (self.clients.driver.now() + ANSWER_LIMIT, 0);
             let wanted = self.situation.upgrade.at(site);
             while agreed < SERVERS && wanted != Progress::Either {
-                let operation = self.clients.order(site, "STATUS", json!({}))?["operation"].take();
-                let is_finished = operation["data_version"] == VERSION;
+                let (is_finished, operation) = self.clients.has_finished_upgrade(site)?;
                 let detail = format!("s{site} reports {operation}");
-                if is_finished && (wanted == Progress::OnTrial || operation["upgrade"].is_object())
-                {
+                if is_finished && wanted == Progress::OnTrial {
                     return Err(Finding::new("an upgrade is finished early", detail));
                 } else if is_finished || wanted == Progress::OnTrial {
                     agreed += 1;
