@@ -11,7 +11,7 @@ SEVENTH_RELEASE = 2de7ab6d
 EIGHTH_RELEASE = 6d22a646
 WITHOUT_ERASE = 2a139b9
 
-.PHONY: package package-test upgrade-test first-release-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
+.PHONY: package package-test upgrade-test upgrade-trial-test first-release-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
 .PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
 
 ##@ Before a release
@@ -38,7 +38,14 @@ upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(W
 	PREVIOUS='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(OPERATION) -k previous_release
 	LAST_RELEASE='$(CURDIR)/target/releases/$(SIXTH_RELEASE)/roundtable' $(OPERATION) -k last_release
 	OLD_SITES='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(SITES_TEST) -k released_sites
-	@$(MAKE) --no-print-directory release-suites-test
+	@$(MAKE) --no-print-directory upgrade-trial-test release-suites-test
+
+# The program that `upgrade-trial-test` upgrades, and goes back to.
+BEFORE_TRIAL = target/releases/$(EIGHTH_RELEASE)/roundtable
+
+upgrade-trial-test: build $(BEFORE_TRIAL) ## upgrade from 0.8.0, go back, upgrade again and finish: with each deed of the model, and under load (weed)
+	$(LABORATORY) -- model --on torture --seeds-only --seeds 2 --upgrade-from '$(BEFORE_TRIAL)'
+	BEFORE_TRIAL='$(abspath $(BEFORE_TRIAL))' $(OPERATION) -k UnderLoad
 
 # The release that the next two targets mean, and the targets of its own Makefile that test the API, bots and operation.
 RELEASE = $(EIGHTH_RELEASE)

@@ -72,8 +72,11 @@ class Upgrades(MachineCase):
         bot = Bot(chat, "bot")
         bot.post(chat.servers[0], "lobby", "first")
         quote(chat.servers[0], bot)
-        self.assertIn("the servers can still go back to 0.8", chat.operate("status").stdout)
-        self.assertNotIn("upgraded", chat.operate("audit").stdout)
+        self.assertIn("the servers cannot go back to an earlier version", chat.operate("status").stdout)
+        operation = status_of(chat)["operation"]
+        self.assertEqual([operation["data_version"], operation.get("upgrade")], ["0.9", None])
+        self.assertIn("There is no upgrade to finish", chat.operate("upgrade", "finish").stdout)
+        self.assertNotIn("upgrade", chat.operate("audit").stdout)
 
     def test_a_command_warns_once_if_it_is_older_than_the_servers(self):
         server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), LaterServer))
