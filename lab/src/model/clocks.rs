@@ -156,8 +156,26 @@ impl Player {
 
     /// A request of ann that must succeed.
     fn ask(&mut self, kind: &str, place: &str, content: serde_json::Value) -> Checked<Answer> {
-        let answer = self.clients.insist("ann", &frame(kind, place, content))?;
+        let request = frame(kind, place, content);
+        self.subscribe(kind, place);
+        let mut answer = self.clients.insist("ann", &request)?;
+        // A wrong clock may reach the log after she has logged in. That ends her session like a day of silence.
+        if answer.frame["content"]["code"] == "SESSION_EXPIRED"
+            && self.time().has_wrong_clock()
+            && (kind == "HISTORY" || !answer.is_repeat)
+        {
+            self.clients.log_in("ann", 0);
+            self.subscribe(kind, place);
+            answer = self.clients.insist("ann", &request)?;
+        }
         answer.error().map_or(Ok(answer), |error| Err(Finding::new("refused", error)))
+    }
+
+    /// ann needs a subscription to write in the room.
+    fn subscribe(&mut self, kind: &str, place: &str) {
+        if kind == "CHAT" {
+            self.clients.screen("ann").open(place);
+        }
     }
 
     fn take_step(&mut self, step: Step) -> Checked<Ending> {
@@ -165,10 +183,7 @@ impl Player {
         let text = format!("note m{number} v0");
         let due_ms = match step {
             Step::Say => self.ask("CHAT", CONVERSATION, text.into()).map(|_| None)?,
-            Step::SayInRoom => {
-                self.clients.screen("ann").open(ROOM);
-                self.ask("CHAT", ROOM, text.into()).map(|_| None)?
-            }
+            Step::SayInRoom => self.ask("CHAT", ROOM, text.into()).map(|_| None)?,
             Step::Schedule(minutes) => {
                 let due_ms = written_ms + minutes * MINUTE_MS;
                 let (id, at) = (format!("t{number}"), WALL_START_MS + due_ms);

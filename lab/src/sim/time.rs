@@ -135,6 +135,10 @@ impl TrueTime {
             || !matches!(step, TimeStep::SwitchOff(_) | TimeStep::Synchronise(_))
     }
 
+    pub(crate) fn has_wrong_clock(&self) -> bool {
+        self.wrong_since_ms.is_some()
+    }
+
     /// Notes `step`, before its time passes.
     pub(super) fn note(&mut self, step: TimeStep) {
         match step {

@@ -4,6 +4,7 @@ use fastrand::Rng;
 
 use super::{ATTEMPTS, Generator, ROOMS, Sort};
 use crate::model::chat::deed::{Deed, Verb};
+use crate::model::chat::rules::Verdict;
 use crate::model::settings::CHOICES;
 use crate::model::situation::Situation;
 use crate::model::story::{Action, Event, EventKind, Stage, Story};
@@ -81,7 +82,10 @@ fn each_deed(seed: u64) -> Vec<Action> {
         if let Some(action) =
             (0..ATTEMPTS).find_map(|_| generator.action(sort, actions.len() + 1, true))
         {
-            missing.retain(|other| *other != sort);
+            // A marker changes nothing in the model, so the generator takes a refused one for fair.
+            let is_refused = matches!(&action, Action::Deed(who, deed @ Deed::MarkRead(_))
+                if generator.situation.chat.allows(who, deed) != Verdict::Allowed);
+            missing.retain(|other| *other != sort || is_refused);
             actions.push(action);
         }
     }
