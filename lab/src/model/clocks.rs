@@ -92,6 +92,7 @@ pub(super) fn draw(seed: u64) -> Story {
 
 /// What the model knows of a message, in true times.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_field_names, reason = "each time names its unit")]
 struct Written {
     is_in_room: bool,
     written_ms: u64,
@@ -257,7 +258,7 @@ impl Player {
                 (true, Some(ms))
                     if age_ms.is_some_and(|age_ms| time.must_delete_after(ms, age_ms)) =>
                 {
-                    late = Some(finding("deleted late"))
+                    late = Some(finding("deleted late"));
                 }
                 (false, Some(_))
                     if age_ms.is_none_or(|age_ms| time.must_last(written_ms, age_ms)) =>

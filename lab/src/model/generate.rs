@@ -194,11 +194,7 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
     if has(Verb::PostLink) || has(Verb::EnablePreviews) {
         add_previews(&mut actions, stage, &mut stream(seed, "previews", 0));
     }
-    if stage != Stage::Torture
-        && (focus.is_empty() || focus.iter().any(|name| name == finish.name()))
-    {
-        upgrade::add_finishes(&mut actions, stage, &mut stream(seed, "upgrade", 0));
-    }
+    upgrade::add_finishes(&mut actions, stage, seed, focus);
     Story { stage, seed, actions }
 }
 

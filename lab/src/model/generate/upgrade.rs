@@ -23,7 +23,12 @@ fn keep_room(site: usize, age: Option<&str>) -> Action {
 }
 
 /// Adds orders to finish the upgrade, and settings that need them. A seed keeps the rest of its history.
-pub(super) fn add_finishes(actions: &mut Vec<Action>, stage: Stage, rng: &mut Rng) {
+pub(super) fn add_finishes(actions: &mut Vec<Action>, stage: Stage, seed: u64, focus: &[String]) {
+    let name = Sort::Event(EventKind::FinishUpgrade).name();
+    if stage == Stage::Torture || !focus.is_empty() && !focus.iter().any(|other| other == name) {
+        return;
+    }
+    let rng = &mut stream(seed, "upgrade", 0);
     let site = |rng: &mut Rng| if rng.bool() { 0 } else { rng.usize(..stage.sites()) };
     for _ in 0..rng.usize(..=2 * stage.sites()) {
         let (at, site) = (rng.usize(..actions.len()), site(rng));

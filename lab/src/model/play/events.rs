@@ -67,10 +67,8 @@ impl Player {
         self.situation.permits(event) && self.may_move(event) && (is_copied || !loses_disks)
     }
 
-    pub(super) fn happen(&mut self, event: &Event) -> Checked {
-        if self.situation.refuses(event) == Some(true) {
-            return self.expect_refusal(event);
-        }
+    /// Waits until the chat is as calm as `event` needs it.
+    fn prepare_for(&mut self, event: &Event) -> Checked {
         match event {
             Event::Reconnect(_)
             | Event::Wait
@@ -83,6 +81,14 @@ impl Player {
             Event::Strike(..) => self.clients.await_recovery()?,
             _ => self.clients.await_recovery().and_then(|()| self.look())?,
         }
+        Ok(())
+    }
+
+    pub(super) fn happen(&mut self, event: &Event) -> Checked {
+        if self.situation.refuses(event) == Some(true) {
+            return self.expect_refusal(event);
+        }
+        self.prepare_for(event)?;
         self.lines.push((Action::Event(event.clone()), Ending::Allowed));
         if self.begin_move(event)? {
             return Ok(());
