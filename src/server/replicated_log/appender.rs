@@ -97,6 +97,12 @@ impl Appender<'_> {
         self.log.propose(Message { timestamp, ..entry }, step)
     }
 
+    /// Appends an entry of the leader that has no content, and does not advance the log's time.
+    fn append_without_time(&mut self, kind: Kind, step: &Step) -> Option<Index> {
+        let entry = Message::of(kind, self.log.membership.node_id.as_str());
+        self.log.propose(entry, step)
+    }
+
     /// Begins an epoch if this server is the new leader of a site.
     pub(crate) fn begin_epoch(&mut self, step: &Step) {
         if let Some(entry) = self.notes.epoch.due_entry(self.storage, self.log, step)

@@ -31,11 +31,9 @@ impl Appender<'_> {
 
     /// The same before the mark of a jump to the time of `step`.
     pub(super) fn upgrade_for_jump(&mut self, step: &Step) {
-        let leader = self.log.membership.node_id.clone();
         if Overview(self.storage).needs_rules_for_jump(step.wall_ms)
             && self.log.member_before(RULES_0_8_SINCE).is_none()
-            && let Some(index) =
-                self.log.propose(Message::of(Kind::Rules0_8, leader.as_str()), step)
+            && let Some(index) = self.append_without_time(Kind::Rules0_8, step)
         {
             log::info!("from entry {index} on the log needs version 0.8");
         }
