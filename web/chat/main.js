@@ -86,6 +86,7 @@ function start(slot, password) {
   Object.assign(chat, { session, connection, rooms });
   chat.reading = new Reading(session, connection.do.bind(connection), rooms, onRead);
   chat.roster = new Roster(onGone, tellOfLast);
+  connection.countPeople = () => chat.roster.peopleCount;
   chat.members = new Members();
   inbox = new Inbox();
   const { last = LOBBY } = ofUser(session.name);
@@ -307,7 +308,8 @@ const handlers = {
   },
   moved: onMoved,
   ended: (event) => entrance.ended(event),
-  servers: ({ servers, oldestVersion }) => {
+  servers: ({ servers, oldestVersion, clients }) => {
+    if (clients) chat.roster.connected = clients * servers.length;
     reach.learn(servers, chat.session);
     offerReload(oldestVersion);
   },

@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import "./browser_globals.js";
+import { home } from "../chat/model/home.js";
 import { Room } from "../chat/model/rooms.js";
+import { Roster } from "../chat/model/roster.js";
 import { chat, inPlainWords } from "../chat/model/state.js";
 
 const said = (seq, content = `text ${seq}`, sender = "bob") => ({ sender_id: sender, message_id: `m${seq}`, content, timestamp: 10 * seq, seq });
@@ -64,4 +66,16 @@ test("only an admin sees the advice for operators, and the words of a refusal de
   assert.deepEqual([limit, quoting].map(inPlainWords), ["too large", quoting.reason]);
   chat.role = "admin";
   assert.deepEqual([limit, quoting].map(inPlainWords), [limit.reason, quoting.reason]);
+});
+
+test("the sidebar has one order, and an old conversation stays in the user's own section", () => {
+  chat.session = { name: "ann" };
+  const roster = new Roster();
+  const marks = { "ann+old": { isOld: true }, "ann+tom": { isOld: true }, "ann+zoe": { isClosed: true }, "ann+bob": {}, alerts: {}, sales: {}, team: { listing: { favourite: true, members: 12 } } };
+  chat.rooms = new Map(Object.entries(marks).map(([id, fields]) => [id, Object.assign(new Room(id, "ann"), fields)]));
+  home.sections = [{ id: "1", name: "Work", rooms: ["sales", "team"] }, { id: "2", name: "People", rooms: ["ann+tom", "ann+zoe"] }];
+  assert.deepEqual(roster.sorted.map(({ id }) => id), ["team", "sales", "ann+tom", "alerts", "ann+bob"]);
+  assert.equal(roster.peopleCount, 12);
+  roster.connected = 3000;
+  assert.equal(roster.peopleCount, 3000);
 });

@@ -70,7 +70,7 @@ export function showCopiedRooms() {
   if (!isNeeded() || !listings) return;
   people.add([...pairs(names)].map(([name, text]) => ({ name, display_name: text })));
   for (const listing of listings) chat.roster?.enter(listing.room_id).list(listing);
-  for (const room of chat.rooms.values()) room.isHidden = !room.listing;
+  for (const room of chat.rooms.values()) room.isClosed = !room.listing;
 }
 
 /** Gives the rooms their stored messages, unless a server has answered. */

@@ -31,8 +31,9 @@ export class Room {
   staysUnread = false;
   // While the page must not read it, because that may take the right of an admin: the promise of its release, and what resolves it.
   held;
-  // Whether this is a conversation that the list of rooms leaves out.
-  isHidden = false;
+  // Why the sidebar may leave a conversation out: the user has closed it, or many others are newer.
+  isClosed = false;
+  isOld = false;
   /** What the timeline shows in its place before a server has answered: see offline_copy.js. @type {Room | undefined} */
   copy;
   // The users who are in the room now. Where rooms have lasting members, only the others: see members.js.
@@ -149,7 +150,7 @@ export class Room {
 
   // Forgets what the offline copy has said.
   dropCopy() {
-    Object.assign(this, { copy: undefined, isHidden: false });
+    Object.assign(this, { copy: undefined, isClosed: false });
     if (this.listing) Object.assign(this, { listing: undefined, unread: 0, mentions: 0, staysUnread: false, threads: new Map() });
   }
 

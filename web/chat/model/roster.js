@@ -10,6 +10,7 @@ import { people } from "./people.js";
 import * as questions from "../session/questions.js";
 import { Refresher } from "./refresher.js";
 import { Room } from "./rooms.js";
+import { headingNumbers, sectionsOf } from "./sections.js";
 import { partner } from "../session/session_state.js";
 import { act, ask, changed, chat, drawn } from "./state.js";
 import { isName } from "../text/text.js";
@@ -29,6 +30,8 @@ export class Roster {
   refresher = new Refresher(() => this.#load());
   /** While a newcomer is welcomed: the rooms to join. @type {import("./directory.js").Entry[] | undefined} */
   offered;
+  /** About how many clients all servers had at the last status. */
+  connected = 0;
   #settle;
   /** Resolves when the first rooms are being joined. @type {Promise<void>} */
   settled = new Promise((resolve) => {
@@ -54,11 +57,19 @@ export class Roster {
     this.remembered = (rooms ?? []).filter(isRoom);
   }
 
-  /** First the favourites, then the rooms, then the conversations. Archived rooms are left to the directory. @returns {Room[]} */
+  /** The rooms of the sidebar, in its order. Archived rooms are left to the directory. @returns {Room[]} */
   get sorted() {
-    const isShown = (room) => room === chat.present || room.mentions > 0 || (!room.isArchived && (!room.isHidden || room.isFavourite || room.unread > 0));
-    const shown = [...chat.rooms.values()].filter(isShown);
-    return shown.sort((a, b) => b.isFavourite - a.isFavourite || a.isConversation - b.isConversation || a.label.localeCompare(b.label));
+    const sections = sectionsOf(chat.session.name);
+    const headingOf = headingNumbers(sections);
+    // A conversation that the user has placed stays, however old it is.
+    const isListed = (room) => room.isFavourite || room.unread > 0 || !(room.isClosed || (room.isOld && headingOf(room) > sections.length));
+    const shown = [...chat.rooms.values()].filter((room) => room === chat.present || room.mentions > 0 || (!room.isArchived && isListed(room)));
+    return shown.sort((a, b) => headingOf(a) - headingOf(b) || a.isConversation - b.isConversation || a.label.localeCompare(b.label));
+  }
+
+  /** About how many people use the chat: those who were connected, or the members of the user's largest room. @returns {number} */
+  get peopleCount() {
+    return Math.max(this.connected, ...[...chat.rooms.values()].map(({ listing }) => listing?.members ?? 0));
   }
 
   /** Puts a room on the page's list. @param {string} id @returns {Room} */
@@ -72,7 +83,7 @@ export class Roster {
 
   /** The user opens `room`. It stays on the list if it was `chosen`. @param {Room} room @param {boolean} isChosen */
   open(room, isChosen) {
-    room.isHidden = false;
+    Object.assign(room, { isClosed: false, isOld: false });
     this.#refused.delete(room.id);
     if (isChosen) this.#chosen.add(room.id);
     if (this.isKept === undefined) return;
@@ -129,7 +140,7 @@ export class Roster {
     const { id, me, listing } = room;
     this.#chosen.delete(id);
     if (listing && room.isPrivate) {
-      room.isHidden = true;
+      room.isClosed = true;
       keepForUser(me, { closed: [...pairs(ofUser(me).closed).set(id, Math.max(listing.last_ms ?? 0, room.readUntil))] });
       return;
     }
@@ -325,6 +336,6 @@ export class Roster {
     const closed = pairs(ofUser(chat.session.name).closed);
     const lastOf = (room) => room.listing.last_ms ?? 0;
     const talks = [...chat.rooms.values()].filter((room) => room.isConversation && room.listing).sort((a, b) => lastOf(b) - lastOf(a));
-    for (const [at, room] of talks.entries()) room.isHidden = at >= CONVERSATIONS_MAX || lastOf(room) <= (closed.get(room.id) ?? -1);
+    for (const [at, room] of talks.entries()) Object.assign(room, { isOld: at >= CONVERSATIONS_MAX, isClosed: lastOf(room) <= (closed.get(room.id) ?? -1) });
   }
 }

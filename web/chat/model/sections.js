@@ -13,6 +13,15 @@ export const sectionsOf = (user) => home.sections ?? (home.version === 0 ? ofUse
 /** @param {Section[]} sections @param {string} roomId */
 export const sectionWith = (sections, roomId) => sections.find(({ rooms }) => rooms?.includes(roomId));
 
+/**
+ * The number of each room's heading in the sidebar: the favourites have 0, the user's sections follow, and then the rooms and the conversations.
+ * @param {Section[]} sections @returns {(room: import("./rooms.js").Room) => number}
+ */
+export function headingNumbers(sections) {
+  const own = new Map(sections.flatMap(({ rooms = [] }, position) => rooms.map((id) => [id, position + 1])));
+  return ({ id, isFavourite, isConversation }) => (isFavourite ? 0 : (own.get(id) ?? sections.length + 1 + Number(isConversation)));
+}
+
 /** @param {{kind: string, id: string} & Record<string, unknown>} section see SectionChange in src/domain/content/personal.rs */
 export const changeSection = (section) => ask("PROFILE", { section });
 

@@ -16,6 +16,6 @@ export const READERS = {
   inquiry: ({ asker }, content) => ({ event: { asker, content: { ...content, messages: listIn(content, "messages") } } }),
   users: ({ names }, content) => ({ event: { names, users: listIn(content, "users") } }),
   status: ({ room }, content) => ({ event: { room, rooms: listIn(content, "rooms"), next: content.next } }),
-  servers: (_, content) => ({ event: { servers: listIn(content, "servers"), oldestVersion: content.operation?.oldest_version } }),
+  servers: (_, content) => ({ event: { servers: listIn(content, "servers"), oldestVersion: content.operation?.oldest_version, clients: content.limits?.clients?.now } }),
   login: (_, { name, role }) => ({ event: { name, role } }),
 };

@@ -13,7 +13,8 @@ const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 2000;
 // Each wait is longer by a random part of this. An election takes longer, and one user does not notice it.
 const SPREAD_MS = 200;
-// Hidden pages that have lost their server move within this time, so that people who are looking get in first.
+// Hidden pages that have lost their server spread their moves over time, so that people who are looking get in first. A crowd takes the longest time.
+const HIDDEN_SPREAD_MS_PER_PERSON = 6;
 const HIDDEN_SPREAD_MS = 30_000;
 // The same after a silence, which a hidden page notices late.
 const HIDDEN_SPREAD_AFTER_SILENCE_MS = 23_000;
@@ -24,6 +25,8 @@ const LASTED_MS = 5000;
 const SAVED_AFTER = ["queued", "safe", "refused", "closed", "online", "moved"];
 
 export class Connection {
+  /** About how many people use the chat. @type {() => number} */
+  countPeople = () => Infinity;
   #socket = null;
   #openedAt = 0;
   #backoff = BACKOFF_MS_MIN;
@@ -139,7 +142,8 @@ export class Connection {
     this.do(this.session.receive(message, Date.now()));
   }
 
-  #connectLater(hiddenSpread = HIDDEN_SPREAD_MS) {
+  #connectLater(longestSpread = HIDDEN_SPREAD_MS) {
+    const hiddenSpread = Math.min(longestSpread, HIDDEN_SPREAD_MS_PER_PERSON * this.countPeople());
     if (Date.now() - this.#openedAt > LASTED_MS) this.#backoff = BACKOFF_MS_MIN;
     // The pages of a dead server must not all connect at the same time, nor those that a busy one has told to wait.
     const [random, pause] = [Math.random(), Math.min(this.session.pause, PAUSE_MS_MAX)];

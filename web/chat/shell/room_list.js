@@ -4,7 +4,7 @@ import { changed, chat } from "../model/state.js";
 import { draftsOf } from "../model/drafts.js";
 import { keepForUser, ofUser } from "../model/memory.js";
 import { home, statusTextOf } from "../model/home.js";
-import { changeSection, sectionsOf } from "../model/sections.js";
+import { changeSection, headingNumbers, sectionsOf } from "../model/sections.js";
 import { tried } from "../messages/marking.js";
 import { OWN_KEY, offerDragging } from "./section_dragging.js";
 import { showSectionMenu } from "./section_menus.js";
@@ -95,8 +95,8 @@ export function clearRooms() {
 export function showRooms(rooms, present) {
   const sections = sectionsOf(present.me);
   noteListed(rooms, sections);
-  const [parts, ownParts] = [HEADINGS, sections.map(ownHeading)].map((headings) => headings.map((one) => [one]));
-  const ownPartOf = new Map(sections.flatMap(({ rooms: ids = [] }, position) => ids.map((id) => [id, ownParts[position]])));
+  const parts = HEADINGS.toSpliced(1, 0, ...sections.map(ownHeading)).map((row) => [row]);
+  const headingOf = headingNumbers(sections);
   const folded = foldedOf(present.me);
   for (const one of HEADINGS) one.querySelector("button").ariaExpanded = String(!folded.includes(one.dataset.key));
   // That of a thread is under room/root.
@@ -107,7 +107,7 @@ export function showRooms(rooms, present) {
       links.set(room.id, element("li", {}, element("a", { href: `#${room.id}` }, element("span"), ...face, icon("edit"), element("span", { className: "count" }))));
     }
     showRoom(links.get(room.id).firstChild, room, room === present, room !== present && drafts.has(room.id));
-    const part = room.isFavourite ? parts[0] : (ownPartOf.get(room.id) ?? parts[1 + room.isConversation]);
+    const part = parts[headingOf(room)];
     part.push(links.get(room.id));
     const { under } = part[0].dataset;
     if (part.at(-1).dataset.under !== under) Object.assign(part.at(-1).dataset, { under, room: room.id });
@@ -115,7 +115,7 @@ export function showRooms(rooms, present) {
   }
   HEADINGS[0].hidden = parts[0].length === 1;
   HEADINGS[2].hidden = chat.session.design === "ring";
-  place($("rooms"), [parts[0], ...ownParts, ...parts.slice(1)].flat());
+  place($("rooms"), parts.flat());
   if (present === shownRoom) return;
   shownRoom = present;
   links.get(present.id).scrollIntoView({ block: "nearest" });
