@@ -6,6 +6,7 @@ from tests.browser.test_search import say_all
 from tests.harness.browser import ENTER, ESCAPE, PASSWORD, Case
 from tests.harness.servers import Client
 
+PAGE_DOWN = "\ue00f"
 REPORT = "Report\n" + "\n".join(f"- point {number}" for number in range(8))
 # Holds back the page's requests that contain `arguments[0]`, until `release()`.
 HOLD = """
@@ -20,8 +21,8 @@ FREEZE = """
         const {onmessage} = socket;
         window.frozen = [];
         socket.onmessage = (event) => (event.data.includes('HEARTBEAT') ? onmessage(event) : frozen.push(event));
-        window.thaw = () => {
-            document.dispatchEvent(new Event('visibilitychange'));
+        window.thaw = (wasVisible) => {
+            if (!wasVisible) document.dispatchEvent(new Event('visibilitychange'));
             socket.onmessage = onmessage;
             frozen.forEach(onmessage);
         };
@@ -118,6 +119,42 @@ class Reading(TwoRooms):
         self.assertTrue(page.js(SHOWS_NEW_LINE, "#scroller"))
         page.press(ESCAPE)
         self.expect_counts(0, 0)
+
+    def test_a_jump_is_not_reading_and_the_keyboard_pages_from_the_first_unread_message(self):
+        for number in range(1, 61):
+            post(self.bob, "plans", "@ann sign" if number == 30 else f"parcel {number}\nis packed")
+        page = self.log_in()
+        page.click("#rooms a[href='#plans']")
+        page.wait_for("#to-end", "new messages ↓")
+        self.assertEqual(page.texts("#messages .message[tabindex='0'] .body"), ["parcel 1\nis packed"])
+        below = page.js(COUNT_BELOW, "#scroller")
+        self.expect_counts(below, 1)
+        page.js("document.querySelector('#messages .message:last-child').focus()")
+        page.wait_for("#to-end", f"{below} new messages ↑")
+        page.click("#to-end")
+        page.until("the first unread message is shown", lambda: page.js(SHOWS_NEW_LINE, "#scroller"))
+        page.click("#field")
+        while below := page.js(COUNT_BELOW, "#scroller"):
+            page.wait_for("#to-end", f"{below} new message")
+            page.press(PAGE_DOWN)
+        self.expect_counts(0, 0)
+
+    def test_a_batch_that_comes_after_its_room_was_opened_stays_unread(self):
+        page = self.log_in()
+        page.js(FREEZE)
+        page.click("#rooms a[href='#plans']")
+        page.say("back in a minute")
+        page.click("#rooms a[href='#lobby']")
+        page.wait_for("#title", "lobby")
+        page.js("freeze()")
+        for _ in range(8):
+            post(self.bob, "plans", REPORT)
+        page.click("#rooms a[href='#plans']")
+        page.until("the browser has the batch", lambda: page.js("return frozen.map(({data}) => data).join().split('point 7').length > 8"))
+        page.js("thaw(true)")
+        page.wait_for("#to-end", "new message")
+        self.assertTrue(page.js(SHOWS_NEW_LINE, "#scroller"))
+        self.expect_counts(page.js(COUNT_BELOW, "#scroller"), 0)
 
     def test_what_a_frozen_tab_gets_when_it_is_shown_again_stays_unread(self):
         page = self.log_in()

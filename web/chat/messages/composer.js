@@ -39,6 +39,7 @@ export class Composer {
   #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: t("Preview") } });
 
   // `hooks`: say(text, {uploads, reference, preview}) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
+  // page(direction) scrolls the messages.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
@@ -316,6 +317,12 @@ export class Composer {
       this.#submit();
     }
     if (event.key === "ArrowUp" && !event.altKey && this.isIdle && this.hooks.editLast()) event.preventDefault();
+    const direction = { PageUp: -1, PageDown: 1 }[event.key];
+    // A long text scrolls by itself.
+    if (direction && !event.ctrlKey && !event.shiftKey && this.field.scrollHeight <= this.field.clientHeight + 1) {
+      event.preventDefault();
+      this.hooks.page(direction);
+    }
     if (event.key === "Escape" && this.#edit) {
       event.preventDefault();
       this.#cancelEdit();

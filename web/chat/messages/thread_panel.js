@@ -73,6 +73,7 @@ export class ThreadPanel {
       say: (line, parts) => this.#say(line, parts),
       types: () => tellTyping(this.thread.id, this.thread.root),
       editLast: () => editLast(this.composer, this.thread),
+      page: (direction) => this.timeline.page(direction),
     });
     this.timeline = new Timeline($("thread-scroller"), $("thread-messages"), messageHooks(this.composer));
     $("thread-close").onclick = () => this.close();

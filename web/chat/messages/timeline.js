@@ -48,8 +48,10 @@ export class Timeline {
   #isLow = true;
   // The index of the message to which the user has jumped.
   #target;
-  // Whether a jump or an own message has moved the view, which may have passed unread messages. Nothing is read until the first one is shown.
+  // Whether the view has passed unread messages without showing them, by whatever means. Nothing is read until the first one is shown.
   #hasSkipped = false;
+  // The index up to which the unread messages were on the screen without a gap. The marker may lag behind it.
+  #shownUpTo = 0;
 
   // `hooks`: older() loads more history, and newer() more of an excerpt. copy(message) copies a link, and resolves to whether it could.
   // moved() is called when the end becomes visible or hidden, and while the user scrolls through unread messages. unsent(room) returns the
@@ -84,6 +86,7 @@ export class Timeline {
     this.room = room;
     this.#target = target;
     this.#hasSkipped = target !== undefined;
+    this.#shownUpTo = 0;
     const count = room.messages.length;
     const unread = room.newFrom ? room.messages.indexOf(room.newFrom) : count;
     const first = target ? placeOf(room.messages, target) : unread;
@@ -129,17 +132,20 @@ export class Timeline {
     return [...this.#elements.values()].map((node) => this.#views.get(node)).some((view) => view?.isLoading && view.message.seq >= this.room.newFrom?.seq);
   }
 
-  // The user looks at the timeline. Returns how many of the room's messages are on the screen to their last line, or were scrolled past.
+  // The user looks at the timeline. Returns how many of the room's messages are on the screen to their last line, or were there earlier.
   countShown() {
     const { room } = this;
     if (!(room?.unread > 0) || this.#awaitsCard) return 0;
     const view = this.scroller.getBoundingClientRect();
     const boxOf = (message) => this.#elements.get(message?.key)?.getBoundingClientRect();
-    const first = this.#hasSkipped && boxOf(room.firstUnread);
-    if (first && first.top >= view.top - 1 && first.top < view.bottom) this.#hasSkipped = false;
+    const next = room.messages.findIndex((message) => message.seq > this.#shownUpTo && room.isUnread(message));
+    const box = boxOf(room.messages[next]);
+    if (box && box.top >= view.top - 1 && box.top < view.bottom) this.#hasSkipped = false;
+    else if (next >= 0 && (next < this.#from || box?.bottom <= view.top)) this.#hasSkipped = true;
     if (this.#hasSkipped) return 0;
     let count = this.#to;
     while (count > this.#from && !(boxOf(room.messages[count - 1])?.bottom <= view.bottom + 1)) count -= 1;
+    this.#shownUpTo = Math.max(this.#shownUpTo, room.messages[count - 1]?.seq ?? 0);
     return count;
   }
 
@@ -151,6 +157,12 @@ export class Timeline {
   toEnd() {
     this.toOwnMessage();
     this.#hasSkipped = false;
+    this.#shownUpTo = this.room?.messages.at(-1)?.seq ?? 0;
+  }
+
+  // Scrolls by a screen, down for the `direction` 1 and up for -1. A few lines stay in view.
+  page(direction) {
+    this.scroller.scrollTop += direction * (this.scroller.clientHeight - 2 * END_PX);
   }
 
   // Shows the end, where the user has just written. What is unread stays so.
@@ -342,9 +354,10 @@ export class Timeline {
     this.#tools.show(this.#views.get(node));
   }
 
-  // Tab stops at one message. The arrow keys lead to the others.
+  // Tab stops at one message: the target of a jump, the first new one, or the last. The arrow keys lead to the others.
   #showTools(nodes) {
-    const stop = this.list.querySelector(".target") ?? nodes.findLast((node) => this.#views.has(node));
+    const firstNew = this.room.unread > 0 && !this.hasUnreadAbove ? this.#elements.get(this.room.newFrom?.key) : undefined;
+    const stop = this.list.querySelector(".target") ?? firstNew ?? nodes.findLast((node) => this.#views.has(node));
     if (stop !== this.#stop) {
       if (this.#stop) this.#stop.tabIndex = -1;
       if (stop) stop.tabIndex = 0;

@@ -61,8 +61,8 @@ function onMessage({ room, chat: said, isMissed }) {
   const { thread, imported } = known.detailsOf(said.seq) ?? {};
   const root = known.shows(said) ? undefined : thread;
   const isSeen = chat.sees(known, root);
-  // Missed messages come all at once, and may not fit on the screen. They count until the timeline has shown them.
-  const isBacklog = isMissed || performance.now() - chat.returnedAt < BACKLOG_MS;
+  // Missed and delayed messages come all at once, and may not fit on the screen. They count until the timeline has shown them.
+  const isBacklog = isMissed || chat.session.isReplaying(room) || performance.now() - chat.returnedAt < BACKLOG_MS;
   const message = known.add(said, (isSeen && !isBacklog) || imported);
   if (message) noteNew(known, message, thread, imported);
   if (message && !message.isMine && !imported && root && !isSeen && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);

@@ -37,6 +37,7 @@ export const composer = new Composer($("composer"), {
   say: obey,
   types: () => tellTyping(chat.present.id),
   editLast: () => editLast(composer, chat.present),
+  page: (direction) => timeline.page(direction),
 });
 
 export const timeline = new Timeline($("scroller"), $("messages"), {
