@@ -10,7 +10,7 @@ import { causeOf } from "../chat/session/cause.js";
 import { shownDeviceName } from "../chat/session/device.js";
 import { translatedRefusal } from "../chat/session/refusals.js";
 import { asSentence, formatList, formatNames, language, t, tc, tn, tParts, useLanguage } from "../chat/text/language.js";
-import { bestLanguage } from "../chat/text/language_tags.js";
+import { bestLanguage, localeFor } from "../chat/text/language_tags.js";
 
 const same = assert.deepEqual;
 const use = (tag, texts = {}) => useLanguage(tag, tag, texts);
@@ -24,6 +24,12 @@ test("a regional variant falls back to its language, but not to another script",
   for (const [wish, expected] of Object.entries(wishes)) same(bestLanguage([wish], offered), expected, wish);
   same(bestLanguage(["fi", "zh-TW", "de-CH", "en"], offered), "de");
   same(bestLanguage(["pt-PT"], ["pt-BR", "pt-PT"]), "pt-PT");
+});
+
+test("a bare language means the script and the region that the browser has named first", () => {
+  const offered = ["en", "es", "zh-Hans"];
+  same([["zh-TW", "zh", "en-US", "en"], ["zh-HK", "zh"], ["zh-TW", "zh-CN"], ["zh", "zh-TW"]].map((wishes) => bestLanguage(wishes, offered)), ["en", undefined, "zh-Hans", "zh-Hans"]);
+  same([localeFor("es", ["en", "es-MX", "es"]), localeFor("zh-Hans", ["zh-TW"]), localeFor("de", [])], ["es-MX", "zh-Hans", "de"]);
 });
 
 test("a missing or empty translation appears in English", () => {

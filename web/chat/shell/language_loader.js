@@ -3,7 +3,7 @@
 import { ofAll } from "../model/memory.js";
 import { facts, ownFile } from "../session/served.js";
 import { ENGLISH, language, translationOf, useLanguage } from "../text/language.js";
-import { bestLanguage } from "../text/language_tags.js";
+import { bestLanguage, localeFor } from "../text/language_tags.js";
 
 const TRANSLATED_ATTRIBUTES = ["aria-label", "placeholder", "title", "alt"];
 // After this time, the page starts in English.
@@ -45,7 +45,7 @@ export async function loadLanguage() {
   // The first use of `Intl` takes milliseconds, so the file is on its way meanwhile.
   const fetching = tag === ENGLISH ? {} : fetchTexts(tag);
   // English is also the fallback, and then dates follow the browser.
-  const locale = tag === ENGLISH && !chosen ? undefined : (bestLanguage([tag], navigator.languages) ?? tag);
+  const locale = tag === ENGLISH && !chosen ? undefined : localeFor(tag, navigator.languages);
   const texts = await fetching;
   if (!texts) return;
   useLanguage(tag, locale, texts);
