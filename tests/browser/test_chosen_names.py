@@ -8,6 +8,7 @@ from pathlib import Path
 from tests.browser.test_details import NOTIFICATIONS
 from tests.browser.test_links import use
 from tests.browser.test_parts import fill, outcome
+from tests.browser.test_reading import HOLD
 from tests.browser.test_writing import ALL, BACKSPACE, NEW_LINE, UNDO
 from tests.harness.bots import Bot
 from tests.harness.browser import (
@@ -24,7 +25,7 @@ from tests.harness.browser import (
 from tests.harness.servers import Client, Cluster
 
 SHOWN = {"anna": "Anna Kowalski", "berg": "Anna Berg", "kim-a": "Kim Lee", "kim-b": "Kim Lee", "jg": "Jürgen Groß", "omar": "عمر حداد"}
-END, LEFT, RIGHT, DOWN, DELETE = "\ue010", "\ue012", "\ue014", "\ue015", "\ue017"
+TAB, END, LEFT, RIGHT, DOWN, DELETE = "\ue004", "\ue010", "\ue012", "\ue014", "\ue015", "\ue017"
 CUT, PASTE, REDO = CONTROL + "x" + RELEASE, CONTROL + "v" + RELEASE, CONTROL + SHIFT + "z" + RELEASE
 KIM = "@Kim Lee (@kim-b)"
 LAST = "#messages .message:last-child"
@@ -156,7 +157,9 @@ class ChosenNames(Case):
         page.wait_for("[data-state=safe] .at", "Kim Lee")
         page.type("#field", UP)
         page.wait_for("#composer mark", "Kim Lee")
-        page.press(ENTER + UP + " for @Jürgen." + ENTER)
+        page.press(ENTER + UP + " for @Jürgen.")
+        page.wait_for("#composer mark", "@Jürgen")
+        page.press(ENTER)
         self.arrives("@kim-b one for @jg.")
 
         use(page, LAST, "forward")
@@ -176,6 +179,7 @@ class ChosenNames(Case):
         self.choose("@Ki", "kim-b")
         page.click("#send-later")
         page.type("[name=timer] textarea", "and @Groß.")
+        page.wait_for("[name=timer] mark", "@Groß")
         fill(page, "timer")
         self.expect_field("")
         [timer] = self.mika.ask("TIMER", content={"kind": "list"})["content"]["timers"]
@@ -194,7 +198,9 @@ class ChosenNames(Case):
 
     def test_a_typed_name_is_resolved_or_chosen(self):
         page = self.page
-        page.type("#field", "@Jürgen and @Kim look, not `@Jürgen`" + ENTER)
+        page.type("#field", "@Jürgen and @Kim look, not `@Jürgen`")
+        self.expect_field("@Jürgen and @Kim look, not `@Jürgen`", "@Jürgen")
+        page.press(ENTER)
         page.wait_for(".who", "Kim Lee@kim-a")
         page.screenshot("who")
         page.press(" " + DOWN + DOWN + ENTER)
@@ -209,6 +215,7 @@ class ChosenNames(Case):
         self.arrives("@berg, look")
 
         page.type("#field", "/msg Jürgen hi" + ENTER)
+        page.click(".who [value=jg]")
         self.arrives("hi", "jg+mika")
         page.wait_for("#messages .start", "your conversation with \u2068Jürgen Groß\u2069 begins")
         page.type("#field", "/msg Anna Berg hello" + ENTER)
@@ -232,6 +239,66 @@ class ChosenNames(Case):
         self.expect_field("")
         page.js("window.isBack = true")
         self.arrives("@kim-a and @jg.")
+
+    def paste(self, text):
+        self.page.js("addEventListener('copy', (event) => { event.clipboardData.setData('text/plain', arguments[0]); event.preventDefault() }, {once: true})", text)
+        self.page.click("#field")
+        self.page.press(CONTROL + "c" + RELEASE + PASTE)
+
+    def test_a_guess_is_highlighted_before_it_is_sent_and_escape_undoes_it(self):
+        page, line = self.page, "npm install @berg-x @Groß/core; ask @Jürgen or @omar now"
+        page.type("#field", line)
+        self.expect_field(line, "@Jürgen", "@omar")
+        page.press(ESCAPE)
+        line = line.replace("@omar", "\\@omar")
+        self.expect_field(line, "@Jürgen")
+        page.wait_for("#composer .recognised", "means \u2068Jürgen Groß")
+        page.screenshot("recognised")
+        page.reload()
+        page.wait_for("#send-later")
+        self.expect_field(line, "@Jürgen")
+        page.type("#field", "!")
+        page.click("#composer .recognised button")
+        self.expect_field(f"{line}!")
+        page.press(ENTER)
+        self.arrives(f"{line}!")
+
+        # An edit leaves the old words alone.
+        page.wait_for("[data-state=safe]", "npm install")
+        page.press(UP + " Or @Kowalski?")
+        self.expect_field(f"{line}! Or @Kowalski?", "@Kowalski")
+        page.press(ENTER)
+        self.arrives(f"{line}! Or @anna?")
+
+    def test_in_pasted_text_only_whole_names_count(self):
+        line = "@Jürgen, @Kim, @jg and @Anna Berg"
+        self.paste(line)
+        self.expect_field(line, "@jg", "@Anna Berg")
+        self.page.press("." + ENTER)
+        self.arrives(f"{line}.")
+
+    def test_a_guess_that_comes_after_enter_is_not_sent_unseen(self):
+        page = self.page
+        page.js(HOLD, '"ROSTER"')
+        page.type("#field", "@Groß, look" + ENTER)
+        page.js("release()")
+        page.wait_for("#notice", "recognised only now")
+        self.expect_field("@Groß, look", "@Groß")
+        page.press(ENTER)
+        self.arrives("@jg, look")
+
+    def test_tab_takes_a_whole_user_name_and_punctuation_follows_a_name(self):
+        page = self.page
+        page.type("#field", "@jg")
+        page.wait_for("#suggestions", "Jürgen Groß")
+        page.press(TAB + ". ")
+        self.choose("@om", "omar")
+        page.press("!deploy")
+        self.expect_field("@Jürgen Groß. @عمر حداد !deploy", "@Jürgen Groß", "@عمر حداد")
+        page.press(ALL + BACKSPACE)
+        self.choose("/topic ask @Jü", "jg")
+        page.press(ENTER)
+        page.wait_for("#topic", "ask @Jürgen Groß")
 
     def test_notifications_show_names_and_no_markdown(self):
         page = self.page

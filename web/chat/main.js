@@ -34,6 +34,7 @@ import { linkIn, takeLink } from "./messages/jump.js";
 import { Members } from "./model/members.js";
 import { ofUser } from "./model/memory.js";
 import { send } from "./messages/messaging.js";
+import { forgetSearches } from "./model/name_search.js";
 import { roomNames, shownNames } from "./model/names.js";
 import { subscribe } from "./model/news.js";
 import { newsView } from "./shell/news_view.js";
@@ -146,6 +147,7 @@ function stop(goesOn) {
   cancelCatchUp();
   titles.clear();
   for (const known of [people, roomNames, shownNames]) known.forget();
+  forgetSearches();
   forgetHome();
   clearBotReplies();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();

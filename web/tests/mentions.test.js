@@ -59,6 +59,7 @@ test("a typed name fits those whom the servers would not find", () => {
     ["Jürgen, hi", "jg 6"], ["juergen", "jg 7"], ["Groß.", "jg 4"], ["Jurgen Gross hi", "jg 12"], ["Jürgen\nGroß", "jg 6"], ["Kowalski's", "anna 8"],
     ["Kim hi", "kim-a 3,kim-b 3"], ["kim.lee hi", "kim-a 7,kim-b 7"], ["Hugo hi", ""], ["Boss", "h2 4"], ["Roth", ""], ["Hugo Roth", ""],
     ["Jürgen Groß hi", ""], ["anna hi", ""], ["Anna hi", "anna 4,berg 4"], ["Anna\u2005hi", ""], ["Anna Kowalski", ""], ["JG hi", ""], ["anna berg", ""], ["李雷请看", ""], ["Jürg", ""], ["Jürgens", ""], ["kim.example.org", ""], ["kim\u2005Lee", ""], ["", ""],
+    ["Boss/core", ""], ["Boss(", ""], ["Boss=1", ""], ["Boss::new", ""], ["Boss+1@a.example", ""], ["Boss: look", "h2 4"], ["Boss/@Anna", "h2 4"], ["Bossさん", "h2 4"],
   ]) assert.equal(fitsOf(typed, PEOPLE, (name) => name in SHOWN).map(({ user, length }) => `${user} ${length}`).join(), wanted, typed);
 });
 

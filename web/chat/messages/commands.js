@@ -163,6 +163,13 @@ function builtIn(word, rest) {
       return { wrong: t("A command has no space after its slash. Begin with // to send this text.") };
     case "later":
       return { wrong: t("The clock beside the message box sends a text later.") };
+    case "status":
+    case "dnd":
+      return { wrong: t("The menu behind your name sets a status and “Do not disturb”.") };
+    case "dm":
+      return { wrong: t("{{command}} sends a direct message.", { command: "/msg" }) };
+    case "leave":
+      return { wrong: t("To leave a room, open the menu behind its title.") };
     default:
       return { wrong: t("There is no {{command}}. {{helpCommand}} lists the commands. Begin with // to send this text.", { command: `/${word}`, helpCommand: "/help" }) };
   }

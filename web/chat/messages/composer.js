@@ -26,7 +26,7 @@ import { Uploads } from "../files/uploads.js";
 export class Composer {
   // While a message is edited: {original, save, remove}, as `edit` has got them, and the text that the field has `shown` for it.
   #edit = null;
-  // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
+  // The edits that wait in other rooms or threads: their text, their `#edit` and their typed signs, by user and room.
   #edits = new Map();
   #formatting;
   #mentions;
@@ -109,7 +109,7 @@ export class Composer {
   }
 
   #keepEdit() {
-    this.#edits.set(`${this.user} ${this.room}`, this.#edit && [this.field.value, this.#edit]);
+    this.#edits.set(`${this.user} ${this.room}`, this.#edit && [this.field.value, this.#edit, this.#mentions.typed.signs]);
   }
 
   close() {
@@ -194,7 +194,7 @@ export class Composer {
       const draft = written();
       const isOutdated = () => written() !== draft;
       // The user may type on in the dialog, so a last space or marker stays.
-      editTimer({ room_id: room, text: value, quote: this.#quotation.reference, link_preview: this.#link.preview, isOutdated }, () => {
+      editTimer({ room_id: room, text: value, typedSigns: this.#mentions.typed.signs, quote: this.#quotation.reference, link_preview: this.#link.preview, isOutdated }, () => {
         if (!isOutdated() && draftOf(user, room).text === value) this.#clear(room);
         this.#draw();
       });
@@ -202,13 +202,15 @@ export class Composer {
   }
 
   #showDraft() {
-    this.#shown = draftOf(this.user, this.room).text;
-    this.#show(this.#shown, null);
+    const { text, typedSigns } = draftOf(this.user, this.room);
+    this.#shown = text;
+    this.#show(text, null, typedSigns);
   }
 
-  #show(text, edit) {
+  #show(text, edit, typedSigns = []) {
     this.#edit = edit;
     this.field.value = text;
+    this.#mentions.typed.restore(typedSigns);
     this.form.querySelector(".editing").hidden = !edit;
     this.#draw();
   }
@@ -256,7 +258,7 @@ export class Composer {
   // Whether it is known whom the typed names mean. If not, the text is sent once that is known.
   #hasClearNames() {
     const { room } = this;
-    const answer = this.#edit?.shown === this.field.value || settleNames(this.field);
+    const answer = this.#edit?.shown === this.field.value || settleNames(this.#mentions);
     if (answer !== true) answer.then((isClear) => isClear && room === this.room && this.#send());
     return answer === true;
   }
@@ -304,7 +306,7 @@ export class Composer {
 
   #keep(room, text) {
     if (room === this.room) this.#shown = text;
-    keepDraft(this.user, room, { text });
+    keepDraft(this.user, room, { text, typedSigns: text ? this.#mentions.typed.signs : [] });
   }
 
   #onKey(event) {

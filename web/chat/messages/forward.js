@@ -67,7 +67,7 @@ function viewOf(dialog, { original, reference }) {
     if (!id) throw new Error(t("Choose a room or a person."));
     const title = titleOf(id);
     const wordsOf = () => textOnly(mentions.wire.trim(), t("A command cannot be a comment."));
-    if (wordsOf() && !(await settleNames(comment))) throw new Error(t("Nothing was sent, because a name is unclear."));
+    if (wordsOf() && !(await settleNames(mentions))) throw new Error(t("Nothing was sent, because a name is unclear."));
     const words = wordsOf();
     const now = await check(id);
     const files = isCopy ? await Promise.all((now.original.files ?? []).map(download)) : [];

@@ -1,21 +1,22 @@
 // Makes a text field treat each chosen mention (text/chosen.js) as one highlighted thing. The field stays the browser's own, and draws its text itself.
 // An invisible copy of the text lies over the field, is laid out alike, and only colours the background of the mentions.
 
-import { home } from "../model/home.js";
+import { isGroup } from "../model/home.js";
 import { shownNames } from "../model/names.js";
 import { nameOf, people } from "../model/people.js";
 import { chosenIn, chosenText, deletedAt, mentionsIn, remainsOf, shownOf, widened, wireOf, withChosen } from "../text/chosen.js";
-import { GROUPS } from "../text/text.js";
+import { wireWith } from "../text/recognition.js";
 import { element } from "../widgets/dom.js";
 import { replaceRange } from "../widgets/undoable.js";
+import { split } from "./commands.js";
+import { TypedMentions } from "./typed_mentions.js";
 
 // The properties that decide where a field puts its letters.
 const LAYOUT = ["fontFamily", "fontSize", "fontWeight", "lineHeight", "letterSpacing", "wordSpacing", "padding", "borderWidth", "direction", "textAlign", "overflowWrap", "tabSize"];
 // The clipboard's format for a text with exact user names.
 const WIRE_TYPE = "application/x-roundtable-text";
-
-/** @param {string} name */
-export const isGroup = (name) => GROUPS.includes(name) || home.groups.has(name);
+// The commands whose words are shown as they are, and notify nobody.
+const PLAIN_COMMANDS = ["topic", "away", "nick"];
 
 /** @param {string} name of a user or a group */
 const labelOf = (name) => (people.accounts.has(name) ? nameOf(name) : name);
@@ -45,13 +46,15 @@ export class MentionField {
   // The text of WIRE_TYPE in the last paste.
   #pastedWire = "";
 
-  /** `node` takes the place of `field`, and contains it. @param {HTMLTextAreaElement} field */
-  constructor(field) {
+  /** `node` takes the place of `field`, and contains it. @param {HTMLTextAreaElement} field @param {boolean} [notifies] whether typed names mention people */
+  constructor(field, notifies = true) {
+    this.notifies = notifies;
     this.field = field;
     this.node = element("div", { className: "named" });
     field.replaceWith(this.node);
-    this.node.append(field, this.#copy);
     field.addEventListener("beforeinput", (event) => this.#beforeInput(event));
+    this.typed = new TypedMentions(field, () => this.draw());
+    this.node.append(field, this.#copy, this.typed.hint);
     field.addEventListener("input", (event) => this.#afterInput(/** @type {InputEvent} */ (event)));
     for (const type of /** @type {const} */ (["copy", "cut"])) field.addEventListener(type, (event) => this.#toClipboard(event));
     field.addEventListener("paste", ({ clipboardData }) => {
@@ -63,9 +66,11 @@ export class MentionField {
     this.draw();
   }
 
-  /** What the servers get for the text. */
+  /** What the servers get for the text, with the highlights that were last drawn. */
   get wire() {
-    return wireOf(this.field.value);
+    const { value } = this.field;
+    if (PLAIN_COMMANDS.includes(split(value).word ?? "")) return shownOf(value);
+    return wireWith(value, value === this.#text ? this.typed.highlights : []);
   }
 
   /** Call it after a script has set the field's value. */
@@ -73,7 +78,8 @@ export class MentionField {
     const { field } = this;
     const text = field.value;
     [this.#text, this.#chosen] = [text, chosenIn(text)];
-    const mentions = mentionsIn(text);
+    if (this.notifies) this.typed.read();
+    const mentions = [...mentionsIn(text), ...this.typed.highlights].sort((a, b) => a.from - b.from);
     const parts = mentions.flatMap(({ from, to }, at) => [text.slice(mentions[at - 1]?.to ?? 0, from), element("mark", {}, text.slice(from, to))]);
     // A field shows an empty last line, and a block does not.
     this.#copy.replaceChildren(...parts, parts.length > 0 ? `${text.slice(mentions.at(-1)?.to)}\n` : "");
@@ -140,16 +146,18 @@ export class MentionField {
     };
     const deleted = from === to && deletedAt(value, from, inputType);
     const pasted = inputType === "insertFromPaste" && (this.#pastedWire || data)?.replace(/\r\n?/g, "\n");
-    // A comma follows a chosen name directly.
-    const followsName = from === to && value[from - 1] === " " && this.#chosen.some((one) => one.to === from - 1);
+    // Punctuation follows a chosen name directly, unless it turns out to begin a word, as in "!deploy" or ".env".
+    const lastSign = inputType === "insertText" && from === to && this.#chosen.some((mention) => mention.to === from - 1) ? value[from - 1] : "";
     if (deleted) replace(deleted, "");
     else if (pasted && withNames(pasted) !== pasted) replace({ from, to }, withNames(pasted));
-    else if (inputType === "insertText" && followsName && /^[,;?]$/.test(data ?? "")) replace({ from: from - 1, to }, data ?? "");
+    else if (lastSign === " " && /^[,;?.!]$/.test(data ?? "")) replace({ from: from - 1, to }, data ?? "");
+    else if (/^[.!]\w$/.test(lastSign + data)) replace({ from: from - 1, to }, ` ${lastSign}${data}`);
   }
 
   /** @param {InputEvent} event */
   #afterInput({ inputType = "" }) {
     const former = this.#text;
+    this.typed.follow();
     this.draw();
     const text = this.#text;
     this.#isUndone = inputType === "historyUndo";

@@ -2,7 +2,7 @@
 
 import { nameOf, people } from "../model/people.js";
 import { ask, chat, isModerator } from "../model/state.js";
-import { say, warn } from "../shell/notice.js";
+import { clearWarning, say, warn } from "../shell/notice.js";
 import { formatList, formatNames, t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { element } from "../widgets/dom.js";
@@ -11,6 +11,9 @@ import { element } from "../widgets/dom.js";
 
 const SENTENCES_MAX = 3;
 const NAMES_MAX = 5;
+
+/** The last warning. It is connected while the page shows it. @type {HTMLElement | undefined} */
+let shownWarning;
 
 /** @param {string[]} names */
 const listOf = (names) => formatNames(names.map((name, at) => (at < NAMES_MAX ? isolated(nameOf(name)) : name)), NAMES_MAX);
@@ -40,6 +43,8 @@ function aboutOutsiders(room, outsiders) {
 /** @param {string} id of the room @param {string} text @param {string[]} before what the warning says first */
 export async function warnOfMissed(id, text, ...before) {
   const room = chat.rooms.get(id);
+  // A warning about an earlier message would seem to be about this one.
+  if (shownWarning?.isConnected) clearWarning();
   if (!room || !people.isTeam || !chat.roster?.isKept || !/[@＠]/.test(text)) return;
   /** @type {{missed?: Missed[]}} A server of version 0.5 refuses the request. */
   const { missed = [] } = await ask("RESOLVE", { mentions_in: text }, id).catch(() => ({}));
@@ -48,7 +53,9 @@ export async function warnOfMissed(id, text, ...before) {
   const sentences = [...new Set(missed.filter(({ why }) => why !== "not_in_room").map(sentenceOf))];
   const count = sentences.length - SENTENCES_MAX;
   if (count > 0) sentences.splice(SENTENCES_MAX, count, tn("The same goes for {{count}} more.", "The same goes for {{count}} more.", { count }));
-  if (missed.length > 0) warn(...before, ...sentences.map((sentence) => `${sentence} `), ...aboutOutsiders(room, [...outsiders]));
+  if (missed.length === 0) return;
+  shownWarning = element("span", {}, ...before, ...sentences.map((sentence) => `${sentence} `), ...aboutOutsiders(room, [...outsiders]));
+  warn(shownWarning);
 }
 
 /** @param {Room} room @param {string[]} names */

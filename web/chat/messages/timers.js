@@ -22,7 +22,7 @@ import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 
-/** @typedef {{id?: string, at?: number, text: string, room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -72,7 +72,7 @@ function timeFields(at, usual) {
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text: stored, room_id: room, quote, link_preview, notice, isTyped, isOutdated }, done) {
+export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room, quote, link_preview, notice, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
   // A notice is shown translated, and is stored in English unless the user changes it.
   const shown = noticeOf(asReminder(text, notice)) && !room && !isTyped ? translatedWordsOf(asReminder(text, notice)).replace(/[\u2068\u2069]/g, "") : text;
@@ -80,12 +80,13 @@ export function editTimer({ id, at, text: stored, room_id: room, quote, link_pre
   const sheet = new Sheet(title);
   const value = id && room ? editable(asTyped(text)) : withNames(shown);
   const words = element("textarea", { name: "text", dir: "auto", rows: 4, required: !quote, value, autofocus: text === "" });
-  const mentions = new MentionField(words);
+  const mentions = new MentionField(words, Boolean(room));
+  if (value === stored) mentions.typed.restore(typedSigns);
   if (room) suggest(words, userNames);
   if (isTyped) unsaved.add(words);
   const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const save = async () => {
-    if (room && !isCommand(words.value) && !(await settleNames(words))) throw new Error(t("Nothing was sent, because a name is unclear."));
+    if (room && !isCommand(words.value) && !(await settleNames(mentions))) throw new Error(t("Nothing was sent, because a name is unclear."));
     if (isOutdated?.()) throw new Error(t("Another tab has changed or sent this draft. Close this dialog to see what is left."));
     if (chosen() < chatNow() - MINUTE_MS) throw new Error(t("This time has passed."));
     const line = withoutEmptyItem(!room && words.value === value ? text : mentions.wire).trimEnd() || (quote ? FORWARDED : "");

@@ -70,7 +70,7 @@ export function showWords(body, words, me, length) {
   // A text that is full of signs must not flood the servers with questions.
   const asked = new Set();
   const mayAsk = (/** @type {string} */ name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
-  const roomOf = (/** @type {string} */ name) => (mayAsk(name) && roomNamed(name)) || (chat.rooms.has(name) ? name : undefined);
+  const roomOf = (/** @type {string} */ name) => roomNamed(name, Boolean(mayAsk(name))) || (chat.rooms.has(name) ? name : undefined);
   body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => (mayAsk(rest) ? shownNames.get(rest) : undefined)));
   if (/[\u2005\u200a]/.test(words)) removeMentionMarks(body);
   body.classList.toggle("large", isOnlyEmoji(words));

@@ -7,7 +7,7 @@ import { forgetFile } from "./file_store.js";
 import { ALL, keepForUser, load, ofUser, pairs, remove, store } from "./memory.js";
 
 /** @typedef {{key: string, name: string}} DraftFile file_store.js has its bytes under `key`. */
-/** @typedef {{text: string, quote?: string, files: DraftFile[], link?: import("../messages/draft_link.js").StoredLink}} Draft */
+/** @typedef {{text: string, typedSigns?: number[], quote?: string, files: DraftFile[], link?: import("../messages/draft_link.js").StoredLink}} Draft text/recognition.js explains `typedSigns`. */
 
 /** @type {Draft} */
 const EMPTY = { text: "", quote: undefined, files: [] };

@@ -5,6 +5,7 @@ import { keepForAll, keepForUser, ofAll, ofUser } from "./memory.js";
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
 import { t } from "../text/language.js";
+import { GROUPS } from "../text/text.js";
 
 /**
  * @typedef {{from: number, to: number, zone: string}} Hours in minutes after midnight
@@ -53,6 +54,9 @@ const fresh = () => ({
 });
 
 export const home = fresh();
+
+/** Whether `name` mentions several people. @param {string} name */
+export const isGroup = (name) => GROUPS.includes(name) || home.groups.has(name);
 
 /** @param {{team?: string, logo?: string}} facts of HOME or STATUS */
 export function learnTeam({ team = "", logo = "" }) {

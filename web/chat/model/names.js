@@ -65,8 +65,8 @@ export const shownNames = new Answers("mention");
 /** By the text after a "#". */
 export const roomNames = new Answers("room");
 
-/** The room that "#name" means. Until the servers answer, the titles that the page has decide. @param {string} name in small letters */
-export function roomNamed(name) {
-  const [id] = roomNames.get(name)?.ids ?? [];
+/** The room that "#name" means. Until the servers answer, the titles that the page has decide. @param {string} name in small letters @param {boolean} [mayAsk] */
+export function roomNamed(name, mayAsk = true) {
+  const [id] = (mayAsk && roomNames.get(name)?.ids) || [];
   return id ?? [...titles.keys()].find((one) => labelOf(one).toLowerCase().replaceAll(" ", "-") === name);
 }

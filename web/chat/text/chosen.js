@@ -31,15 +31,24 @@ export function chosenIn(text) {
 }
 
 /** `text` with `textOf(range)` in place of each of the ordered `ranges`. @template {Range} T @param {string} text @param {T[]} ranges @param {(range: T) => string} textOf */
-const spliced = (text, ranges, textOf) => ranges.map((range, at) => text.slice(ranges[at - 1]?.to ?? 0, range.from) + textOf(range)).join("") + text.slice(ranges.at(-1)?.to ?? 0);
+export const spliced = (text, ranges, textOf) => ranges.map((range, at) => text.slice(ranges[at - 1]?.to ?? 0, range.from) + textOf(range)).join("") + text.slice(ranges.at(-1)?.to ?? 0);
 
 /** The text of a field as the writer sees it, for other programs. @param {string} text */
 export const shownOf = (text) => spliced(text, chosenIn(text), ({ label }) => `@${label}`).replace(REMAINS, "");
 
-/** Every "@" that the servers read as a possible mention. Each chosen one counts as a short name. @param {string} text */
-function signsIn(text) {
+/** The mentions that the servers read. Each chosen one counts as a short name. @param {string} text @param {(name: string) => boolean} isKnown @param {import("./markdown.js").ShownAt} shownAt */
+function nameAtomsIn(text, isKnown, shownAt) {
   const masked = spliced(text, chosenIn(text), ({ from, to }) => "@a".padEnd(to - from, END));
-  return atomsOf(masked, Infinity, (name) => name[0] !== "#", () => ({ ids: [], chars: 1 }), true).filter(({ tag }) => tag === "name").map(({ from }) => from);
+  return atomsOf(masked, Infinity, (name) => name[0] !== "#" && isKnown(name), shownAt, true).filter(({ tag }) => tag === "name");
+}
+
+/** Every "@" that the servers read as a possible mention. @param {string} text */
+const signsIn = (text) => nameAtomsIn(text, () => true, () => ({ ids: [], chars: 1 })).map(({ from }) => from);
+
+/** The user names and display names that were not chosen. @param {string} text @param {(name: string) => boolean} isKnown @param {import("./markdown.js").ShownAt} shownAt */
+export function typedAtomsIn(text, isKnown, shownAt) {
+  const chosen = new Set(chosenIn(text).map(({ from }) => from));
+  return nameAtomsIn(text, isKnown, shownAt).filter(({ from }) => !chosen.has(from));
 }
 
 /** The chosen mentions that notify: none in code, in a link or within a word. @param {string} text */

@@ -37,6 +37,9 @@ const ATOMS = new RegExp(
 );
 // What makes a name a part of a word, an address or a path.
 const AFTER_WORD = new RegExp(`${LATIN}_*$(?<![@＠]${NAME}*)|[./~]${NAME}*/$`, "iu");
+const UNSPACED_LETTER = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}\p{sc=Thai}]/gu;
+// Each possible end of such a title costs a question to the servers. A longer title needs a space or a sign after it.
+const UNSPACED_TITLE_MAX = 12;
 const BEFORE_HOST = /^(?:@[\w-]*)?\.[a-z0-9]/;
 const TAGS = { "*": "em", _: "em", "**": "strong", "~~": "s" };
 const QUOTE = /^ {0,3}>(?: |$|(?=[\p{L}\ufffc]|> ))/u;
@@ -86,7 +89,7 @@ export function atomsOf(text, length = Infinity, isKnown = () => false, shownAt 
     if (block) atom = blockAt(text, found.index, found[0], isForMentions);
     else if (code) atom = { ...whole, tag: "code" };
     else if (initial) atom = mention(found, isEscaped, isKnown, shownAt);
-    else if (room) atom = isKnown(found[0].toLowerCase()) ? { ...whole, tag: "room" } : undefined;
+    else if (room) atom = roomLink(found, isKnown);
     else if (addresses < ADDRESSES_MAX) {
       addresses += 1;
       atom = label ? labelledLink(text, whole) : bareLink(text, found.index);
@@ -96,6 +99,13 @@ export function atomsOf(text, length = Infinity, isKnown = () => false, shownAt 
     pattern.lastIndex = atom?.to ?? found.index + 1;
   }
   return atoms;
+}
+
+/** @returns {Atom | undefined} In a script without spaces, the sentence goes on directly after a title, as in #営業部で. The longest title wins. */
+function roomLink({ 0: word, index: from }, isKnown) {
+  const ends = [...word.slice(0, UNSPACED_TITLE_MAX + 2).matchAll(UNSPACED_LETTER)].map(({ index }) => index).filter((end) => end > 1);
+  const length = [word.length, ...ends.reverse()].find((end) => isKnown(word.slice(0, end).toLowerCase()));
+  return length ? { from, to: from + length, tag: "room", inner: { from: from + 1, to: from + length } } : undefined;
 }
 
 /** @returns {Atom | undefined} A display name that several people have is an atom without a name. */

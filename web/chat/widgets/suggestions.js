@@ -7,7 +7,7 @@ import { language, t } from "../text/language.js";
 
 /**
  * @typedef {{text: string, label: string, note?: string, person?: string}} Item `text` is inserted. A `person` is shown with a face.
- * @typedef {{length: number, items: Item[]}} Offer An item replaces `length` characters before the caret.
+ * @typedef {{length: number, items: Item[], isWhole?: boolean}} Offer An item replaces `length` characters before the caret. If these are a whole name, Enter keeps its usual meaning.
  * @typedef {(before: string) => Offer | undefined | Promise<Offer | undefined>} Source
  */
 
@@ -38,7 +38,7 @@ export function suggest(field, ...sources) {
 }
 
 class Suggestions {
-  // While the list is shown: {box, before, length, items, at}.
+  // While the list is shown: {box, before, length, items, isWhole, at}.
   #shown = null;
   isChoosing = false;
 
@@ -52,7 +52,7 @@ class Suggestions {
   }
 
   /** @param {Offer} offer */
-  open({ length, items }) {
+  open({ length, items, isWhole }) {
     this.close();
     const options = items.slice(0, ITEMS_MAX).map(({ label, note = "", person }, at) => {
       const properties = { id: `suggestion-${at}`, role: "option", onclick: () => this.#choose(at) };
@@ -68,7 +68,7 @@ class Suggestions {
     box.style.top = `${isAbove ? top - box.offsetHeight - 10 : bottom + 10}px`;
     box.style.left = `${Math.max(8, Math.min(language.isRightToLeft ? right - box.offsetWidth : left, innerWidth - box.offsetWidth - 8))}px`;
     this.field.setAttribute("aria-controls", box.id);
-    this.#shown = { box, before: this.before, length, items, at: 0 };
+    this.#shown = { box, before: this.before, length, items, isWhole, at: 0 };
     this.#select(0);
   }
 
@@ -82,6 +82,7 @@ class Suggestions {
   onKey(event) {
     const { key, shiftKey, altKey } = event;
     if (this.#shown?.before !== this.before || altKey || ["ArrowLeft", "ArrowRight", "Home", "End"].includes(key)) this.close();
+    if (key === "Enter" && this.#shown?.isWhole && this.#shown.at === 0) this.close();
     if (!this.#shown || isComposing(event) || shiftKey) return;
     if (key === "ArrowDown" || key === "ArrowUp") this.#select(this.#shown.at + (key === "ArrowUp" ? -1 : 1));
     else if (key === "Enter" || key === "Tab") this.#choose(this.#shown.at);
