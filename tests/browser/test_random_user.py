@@ -45,6 +45,7 @@ SHORTCUTS = {
 WORDS = ("go on", "ok so", "hi @b", "a b c")
 SHOWN = {"jg": "Jürgen Groß", "kim-a": "Kim Lee", "kim-b": "Kim Lee"}
 BACKSPACE, DOWN, TO_END, ALL, UNDO = "\ue003", "\ue015", *(CONTROL + key + RELEASE for key in "\ue010az")
+READING_KEYS = {"Page Down": ["\ue00f"] * 2, "Shift+Tab": [SHORTCUTS["Shift+Tab"]] * 3, "End": [SHORTCUTS["Shift+Tab"]] * 2 + ["\ue010"]}
 # No address of the web stays in a draft: the user would type into its host, and the server would look that name up for a preview.
 COPY = """const parts = {'text/plain': 'the notes', 'text/html': '<a href="mailto:notes@a.example">the notes</a>'};
     return navigator.clipboard.write([new ClipboardItem(Object.fromEntries(Object.entries(parts).map(([type, text]) => [type, new Blob([text], {type})])))])"""
@@ -77,12 +78,14 @@ class Judge:
     def check_mentions(self, text, names):
         """`text` mentions exactly the people whose `names` the writer has seen, in that order."""
         users = re.findall(r"(?<![\\a-z])@(ann|bob|jg|kim-a|kim-b|here|channel)(?![a-z-])", re.sub("`[^`]*`", "", text))
-        # The user may have typed a name into the own profile. If "b" is a word of that name, a typed "@b" means the user, without a highlight.
         own = self.device.ask("PEOPLE", content={"names": ["ann"]})["content"]["people"][0].get("display_name", "")
         shown = SHOWN | {"ann": own}
-        if "b" in re.split(r"\W+", own):
-            users, names = [user for user in users if user != "ann"], [name for name in names if name[1:] not in ("ann", own)]
-        fit = [name[1:] in (user, shown.get(user), f"{shown.get(user)} (@{user})") for name, user in zip(names, users, strict=False)]
+
+        def names_of(user):
+            """A highlight may lie on a part of a display name."""
+            return {user, f"{shown.get(user)} (@{user})".casefold(), shown.get(user, "").casefold(), *re.split(r"\W+", shown.get(user, "").casefold())}
+
+        fit = [name[1:].casefold() in names_of(user) for name, user in zip(names, users, strict=False)]
         assert len(users) == len(names) and all(fit), f"the field has shown {names}, and {text!r} was sent by {own!r}"
 
     def home(self):
@@ -111,6 +114,8 @@ class User:
     def __init__(self, seed, page, tabs, colleague, rooms, judge, site):
         self.random, self.page, self.tabs, self.colleague, self.rooms, self.judge = random.Random(seed), page, tabs, colleague, rooms, judge
         self.site, self.steps, self.seen = site, [], {}
+        # The menu of a room is opened by a click even then, so that the keys meet sections.
+        self.is_without_pointer = seed % 3 == 0
 
     def run(self):
         """The faults of the first step that has any."""
@@ -118,6 +123,10 @@ class User:
         weights |= {self.attach: 3, self.reload: 2, self.log_out: 1, self.open_long_inbox: 1}
         weights |= {self.change_tab: 5, self.forward: 2, self.write_offline: 2}
         weights |= {self.choose_mention: 4, self.type_mention: 2, self.move_room: 2, self.set_status: 1, self.write_link: 2}
+        weights |= {self.page_through: 3, self.next_room: 2}
+        if self.is_without_pointer:
+            for step in (self.click, self.scroll, self.attach, self.forward, self.log_out, self.set_status, self.write_link, self.choose_mention, self.type_mention):
+                del weights[step]
         for step in [*self.random.choices(list(weights), list(weights.values()), k=STEPS), None]:
             self.seen = self.judge.look(self.page)
             if self.seen["faults"] or not step:
@@ -141,6 +150,33 @@ class User:
         name = self.random.choice(list(SHORTCUTS))
         self.page.press(SHORTCUTS[name])
         return name
+
+    def page_through(self):
+        """In a room with more unread messages than fit on the screen, the keyboard enters the timeline or moves it."""
+        room, name = self.random.choice(self.rooms), self.random.choice(list(READING_KEYS))
+        if self.page.shows("dialog[open]") or room == self.seen.get("room"):
+            return None
+        self.send_burst(room)
+        self.page.js("location.hash = arguments[0]", room)
+        for keys in READING_KEYS[name]:
+            self.page.js("return observer.frame()")
+            self.page.press(keys)
+        return f"{room} by {name}"
+
+    def next_room(self):
+        """The key opens the room that the sidebar shows below the open one."""
+        page, room = self.page, self.seen.get("room")
+        if room not in self.rooms or page.shows("dialog[open]") or page.shows("#admin"):
+            return None
+        self.expect("the sidebar has the sections", lambda: self.judge.has_sections(page))
+        page.press(ALT + DOWN + RELEASE)
+
+        def has_moved_down():
+            listed = [listed_room for part in page.js("return observer.sidebar()") for listed_room in part["rooms"]]
+            return room not in listed or page.js("return observer.room()") == listed[(listed.index(room) + 1) % len(listed)]
+
+        self.expect(f"the room below {room} is open", has_moved_down)
+        return room
 
     def escape(self):
         self.page.press(ESCAPE)
@@ -325,7 +361,11 @@ class User:
         if not form:
             return None
         before = self.highlighted(form)
-        page.press(f" @{self.random.choice(SHOWN[user].split())}!")
+        typed = f"@{self.random.choice(SHOWN[user].split())}"
+        page.press(f" {typed}!")
+        # The name of one person is highlighted. For namesakes, the page asks.
+        if user == "jg":
+            self.expect(f"{typed} is highlighted", lambda: self.highlighted(form) == [*before, typed])
         self.submit(form)
         if user != "jg":
             page.click(f".who [value={user}]")
