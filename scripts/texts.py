@@ -163,7 +163,11 @@ def check_language(path: Path, texts: list[Text], update: bool) -> bool:
     """Prints what the language lacks, and returns whether its translations are well-formed."""
     plural_forms = plural_forms_of(path.stem)
     needed = entries_of(texts, plural_forms)
-    translations: dict[str, str] = json.loads(path.read_text(encoding="utf-8-sig"))
+    try:
+        translations: dict[str, str] = json.loads(path.read_text(encoding="utf-8-sig"))
+    except json.JSONDecodeError as error:
+        print(f"{path.name}, line {error.lineno}, column {error.colno}: {error.msg}")
+        return False
     if update:
         translations = {key: translations[key] for key in needed if key in translations}
         write(path, translations)

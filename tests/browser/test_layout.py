@@ -14,6 +14,9 @@ SWIPE = """const target = document.querySelector('.stage');
         const touches = [new Touch({ identifier: 1, target, clientX })];
         target.dispatchEvent(new TouchEvent(type, { touches, changedTouches: touches }));
     }"""
+NOTE_SEARCHES = """const {send} = WebSocket.prototype;
+    window.searches = [];
+    WebSocket.prototype.send = function (data) { if (data.includes('"SEARCH"')) searches.push(JSON.parse(data).content); send.call(this, data) }"""
 HOST = "https://accounts.example.org.a-host-whose-end-must-be-seen.example.test"
 ADDRESS = f"{HOST}/culture/2027/01/a-small-publisher-with-big-plans?utm_source=newsletter"
 
@@ -54,6 +57,20 @@ class Layout(TwoRooms):
         page.wait_for(".viewer p", "1 of 4")
         page.js(SWIPE)
         page.wait_for(".viewer p", "2 of 4")
+
+    def test_more_files_continue_the_search(self):
+        page, names = self.log_in(), [f"{number}.txt" for number in range(21)]
+        for name in names:
+            (file := self.folder() / name).write_text(name)
+            self.share(f"file {name}", file)
+        until("all are indexed", lambda: self.ann.ask("SEARCH", content={"query": "has:file"})["content"].get("next"))
+        page.js(NOTE_SEARCHES)
+        page.click("#show-files")
+        page.until("a page is listed", lambda: page.texts(".file-row bdi") == names[:0:-1])
+        page.until("the list has looked again for late files", lambda: page.js("return searches.length > 1 && searches.splice(0)"))
+        page.click("#side-more")
+        page.until("all are listed", lambda: page.texts(".file-row bdi") == names[::-1])
+        self.assertEqual(["before" in search for search in page.js("return searches")], [True])
 
     def test_a_room_lists_its_files_and_a_pdf_opens_or_is_downloaded(self):
         page = self.log_in()

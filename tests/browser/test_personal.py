@@ -141,3 +141,27 @@ class Personal(Case):
         expect_logo("#welcome")
         self.assertIn("/files/logo/", page.js("return document.querySelector('[rel=apple-touch-icon]').href"))
         page.picture("logo-login")
+
+    def test_a_white_logo_gets_a_dark_ground(self):
+        page, file = self.page(), self.folder() / "white.svg"
+        file.write_text('<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"><circle cx="4" cy="4" r="3" fill="white"/></svg>')
+        page.click("#show-admin")
+        page.click("#admin nav [name=team]")
+        page.wait_for("form[name=logo]")
+        page.attach(file, "form[name=logo]")
+        page.wait_for("form[name=logo] .outcome", "saved")
+        corner, middle = page.js("""const logo = document.querySelector('form[name=logo] img');
+            return logo.decode().then(() => {
+              const pen = new OffscreenCanvas(512, 512).getContext('2d');
+              pen.drawImage(logo, 0, 0);
+              return [0, 256].map((at) => pen.getImageData(at, at, 1, 1).data[1]);
+            })""")
+        self.assertTrue(corner < 64 and middle == 255, (corner, middle))
+
+    def test_a_status_that_is_too_long_in_bytes_says_where_it_has_to_end(self):
+        page, field = self.page(), "form[name=profile] [name=status]"
+        page.js("document.querySelector('#show-profile').click()")
+        page.type(field, "م" * 99 + "نه")
+        self.assertIn("من”", page.js("return document.querySelector(arguments[0]).validationMessage", field))
+        page.press("\ue003" + ENTER)
+        page.until("the status is stored", lambda: self.ann.ask("HOME")["content"]["card"].get("status") == "م" * 99 + "ن")

@@ -1,6 +1,7 @@
 // The dialogs for the user's photo, name and status, and for the times without notifications.
 
 import { Sheet, button, choice, form, hint, labelled } from "../widgets/dialog.js";
+import { limitBytes } from "../widgets/byte_limit.js";
 import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
 import { home, minuteOf, statusTextOf } from "../model/home.js";
@@ -43,7 +44,8 @@ function photoForm() {
 /** @param {string} me */
 function profileForm(me) {
   const display = element("input", { name: "display", dir: "auto", autocomplete: "off", value: people.accounts.get(me)?.display_name ?? "", placeholder: me });
-  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", maxLength: 200, value: statusTextOf(me), placeholder: t("What are you doing?") });
+  const status = element("input", { name: "status", dir: "auto", autocomplete: "off", value: statusTextOf(me), placeholder: t("What are you doing?") });
+  limitBytes(status, 200);
   let savedName = display.value;
   const end = home.sections && endFields(status.value ? home.card.status_until : undefined);
   const fields = [labelled(t("Display name of {{user}}", { user: `@${me}` }), display), home.isKept ? labelled(t("Status"), status) : "", ...(end?.fields ?? [])];

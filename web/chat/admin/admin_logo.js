@@ -12,7 +12,14 @@ const LOGO_BYTES_MAX = 512 * 1024;
 // Phones round the corners of an icon.
 const MARGIN_PIXELS = 40;
 
-/** The whole picture on a white square, because a home screen shows transparent parts in black. @param {File} file @returns {Promise<Blob>} */
+// A picture whose visible parts are all brighter than this would vanish on white.
+const BRIGHT = 225;
+const DARK_GROUND = "#23211d";
+
+/** @param {Uint8ClampedArray} pixels in RGBA */
+const vanishesOnWhite = (pixels) => pixels.every((value, at) => at % 4 === 3 || value > BRIGHT || pixels[at - (at % 4) + 3] < 128);
+
+/** The whole picture on a plain square, because a home screen shows transparent parts in black. @param {File} file @returns {Promise<Blob>} */
 async function iconOf(file) {
   // Unlike createImageBitmap, an image also reads SVG. It runs no script of that file.
   const image = element("img", { src: URL.createObjectURL(file) });
@@ -21,9 +28,16 @@ async function iconOf(file) {
   const scale = (LOGO_PIXELS - (sides[0] === sides[1] ? 0 : 2 * MARGIN_PIXELS)) / Math.max(...sides);
   const [width, height] = sides.map((side) => side * scale);
   const canvas = element("canvas", { width: LOGO_PIXELS, height: LOGO_PIXELS });
-  const pen = Object.assign(/** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d")), { fillStyle: "white", imageSmoothingQuality: "high" });
-  pen.fillRect(0, 0, LOGO_PIXELS, LOGO_PIXELS);
+  const pen = Object.assign(/** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d")), { imageSmoothingQuality: "high" });
   pen.drawImage(image, (LOGO_PIXELS - width) / 2, (LOGO_PIXELS - height) / 2, width, height);
+  try {
+    pen.fillStyle = vanishesOnWhite(pen.getImageData(0, 0, LOGO_PIXELS, LOGO_PIXELS).data) ? DARK_GROUND : "white";
+  } catch (cause) {
+    // A browser keeps the pixels of an SVG with embedded HTML secret.
+    throw new Error(t("This browser cannot read that picture."), { cause });
+  }
+  pen.globalCompositeOperation = "destination-over";
+  pen.fillRect(0, 0, LOGO_PIXELS, LOGO_PIXELS);
   /** @type {(type: string) => Promise<Blob>} */
   const encoded = (type) => new Promise((resolve, reject) => canvas.toBlob((blob) => (blob ? resolve(blob) : reject(new Error(t("This browser cannot read that picture.")))), type, 0.9));
   const exact = await encoded("image/png");

@@ -28,25 +28,27 @@ function rowsOf({ room_id: id, seq, sender_id: sender, timestamp }) {
   }));
 }
 
-/** @param {Room} room @param {number} pages */
-async function search(room, pages) {
+/** @typedef {{rows: Row[], pages: number, before?: any, isIncomplete: boolean}} Found `before` continues the search. */
+
+/** @type {Found} */
+const NOTHING = { rows: [], pages: 0, isIncomplete: false };
+
+/** Adds pages to `earlier`, until there are `wanted` many or no more. @param {Room} room @param {number} wanted @param {Found} earlier @returns {Promise<Found>} */
+async function search(room, wanted, earlier) {
   const query = `has:file in:${room.isPrivate ? `@${room.name}` : room.id}`;
-  /** @type {Row[]} */
-  const rows = [];
-  let [before, isIncomplete] = [undefined, false];
-  for (let page = 0; page < pages && (page === 0 || before); page += 1) {
+  let found = earlier;
+  while (found.pages < wanted && (found.pages === 0 || found.before)) {
     /** @type {{messages: Chat[], next?: any, incomplete?: boolean}} */
-    const { messages, next, incomplete = false } = await ask("SEARCH", { query, before, as_member: !room.isVisited });
+    const { messages, next, incomplete = false } = await ask("SEARCH", { query, before: found.before, as_member: !room.isVisited });
     await people.learn(messages.map((said) => said.sender_id));
-    rows.push(...messages.flatMap(rowsOf));
-    [before, isIncomplete] = [next, isIncomplete || incomplete];
+    found = { rows: [...found.rows, ...messages.flatMap(rowsOf)], pages: found.pages + 1, before: next, isIncomplete: found.isIncomplete || incomplete };
   }
-  return { rows, hasMore: Boolean(before), isIncomplete };
+  return found;
 }
 
 /** @param {Room} room */
 export function showFiles(room) {
-  let [rechecks, loadedRevision] = [0, ""];
+  let [rechecks, loadedRevision, loadedRechecks, found] = [0, "", 0, NOTHING];
   const newestWithFiles = () => [...room.updates].reduce((newest, [seq, { content }]) => (content?.files ? Math.max(newest, seq) : newest), 0);
   const revision = () => `${revisions.get(room.id)} ${newestWithFiles()}`;
   const recheck = () => {
@@ -60,10 +62,12 @@ export function showFiles(room) {
     state: () => [revision(), rechecks],
     async load(pages) {
       const isNew = revision() !== loadedRevision;
-      loadedRevision = revision();
-      const found = await search(room, pages);
+      // "More" continues the search. Any other reason begins it anew.
+      const continues = !isNew && rechecks === loadedRechecks && pages > found.pages;
+      [loadedRevision, loadedRechecks] = [revision(), rechecks];
+      found = await search(room, pages, continues ? found : NOTHING);
       if (isNew || found.isIncomplete) after(INDEXED_MS, recheck);
-      return found;
+      return { rows: found.rows, hasMore: Boolean(found.before) };
     },
   });
 }

@@ -7,6 +7,7 @@ import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { withEmoji } from "../text/emoji.js";
 import { Sheet, confirmed, form, hint, labelled, menuButtons, openMenu } from "../widgets/dialog.js";
+import { limitBytes } from "../widgets/byte_limit.js";
 import { element } from "../widgets/dom.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../model/home.js").Section} Section @typedef {import("../widgets/dialog.js").Item} Item */
@@ -14,7 +15,8 @@ import { element } from "../widgets/dom.js";
 /** @param {string} title @param {string} present the name so far @param {(name: string) => Promise<unknown>} save */
 function askForName(title, present, save) {
   const sheet = new Sheet(title);
-  const name = element("input", { name: "heading", dir: "auto", autocomplete: "off", autofocus: true, required: true, maxLength: 100, value: present });
+  const name = element("input", { name: "heading", dir: "auto", autocomplete: "off", autofocus: true, required: true, value: present });
+  limitBytes(name, 100);
   const naming = form({ name: "section", verb: t("Save"), className: "primary" }, [labelled(t("Name of the section"), name)], async () => {
     await save(await withEmoji(name.value));
     sheet.dialog.close();
