@@ -113,6 +113,9 @@ class ChosenNames(Case):
         page.press(END + LEFT * 6 + BACKSPACE + UNDO + "!")
         self.expect_field(f"ask ({KIM}!), now", KIM)
         page.press(BACKSPACE)
+        page.press(END + LEFT * 8 + DELETE)
+        self.expect_field(f"ask {KIM}), now", KIM)
+        page.press("(")
         # As the keyboard of a phone does, this deletes without a key.
         page.press(END + LEFT * 6)
         page.js("document.execCommand('delete')")

@@ -21,7 +21,7 @@ def fill(page, form, **values):
         field = f".sheet form[name={form}] [name={name}]"
         page.wait_for(field)
         page.js("const field = document.querySelector(arguments[0]); field.value = arguments[1]; field.dispatchEvent(new Event('input'))", field, value)
-    page.click(f".sheet form[name={form}] button")
+    page.click(f".sheet form[name={form}] button:not(.recognised *)")
 
 
 def outcome(page, form, text):

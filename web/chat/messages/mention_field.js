@@ -15,6 +15,8 @@ import { TypedMentions } from "./typed_mentions.js";
 const LAYOUT = ["fontFamily", "fontSize", "fontWeight", "lineHeight", "letterSpacing", "wordSpacing", "padding", "borderWidth", "direction", "textAlign", "overflowWrap", "tabSize"];
 // The clipboard's format for a text with exact user names.
 const WIRE_TYPE = "application/x-roundtable-text";
+// Firefox gives a field only the plain text of the clipboard. So the page remembers what it has copied last.
+let lastCopy = { shown: "", wire: "" };
 // The commands whose words are shown as they are, and notify nobody.
 const PLAIN_COMMANDS = ["topic", "away", "nick"];
 
@@ -58,7 +60,7 @@ export class MentionField {
     field.addEventListener("input", (event) => this.#afterInput(/** @type {InputEvent} */ (event)));
     for (const type of /** @type {const} */ (["copy", "cut"])) field.addEventListener(type, (event) => this.#toClipboard(event));
     field.addEventListener("paste", ({ clipboardData }) => {
-      this.#pastedWire = clipboardData?.getData(WIRE_TYPE) ?? "";
+      this.#pastedWire = clipboardData?.getData(WIRE_TYPE) || (clipboardData?.getData("text/plain") === lastCopy.shown ? lastCopy.wire : "");
     });
     field.addEventListener("scroll", () => this.#copy.scrollTo(field.scrollLeft, field.scrollTop));
     new ResizeObserver(() => this.draw()).observe(field);
@@ -186,8 +188,9 @@ export class MentionField {
     const range = widened(field.value, { from: field.selectionStart, to: field.selectionEnd });
     if (!event.clipboardData || chosenIn(field.value.slice(range.from, range.to)).length === 0) return;
     event.preventDefault();
-    event.clipboardData.setData("text/plain", shownOf(field.value.slice(range.from, range.to)));
-    event.clipboardData.setData(WIRE_TYPE, wireOf(field.value, range.from, range.to));
+    lastCopy = { shown: shownOf(field.value.slice(range.from, range.to)), wire: wireOf(field.value, range.from, range.to) };
+    event.clipboardData.setData("text/plain", lastCopy.shown);
+    event.clipboardData.setData(WIRE_TYPE, lastCopy.wire);
     if (event.type === "cut") replaceRange(field, range, "");
   }
 }

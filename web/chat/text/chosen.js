@@ -96,14 +96,16 @@ export function widened(text, { from, to }) {
   return { from: around(from)?.from ?? from, to: around(to)?.to ?? to };
 }
 
-/** The mention that a key would cut, with the spaces and signs up to the caret. @param {string} text @param {number} caret @param {string} inputType @returns {Range | undefined} */
+/** What a key deletes beside a mention: the whole mention, with the spaces and signs up to the caret. @param {string} text @param {number} caret @param {string} inputType @returns {Range | undefined} */
 export function deletedAt(text, caret, inputType) {
   const [, unit, way] = /^delete(Content|Word)(Backward|Forward)$/.exec(inputType) ?? [];
   const isNext = (/** @type {number} */ from, /** @type {number} */ to) => from === to || (unit === "Word" && /^[^\p{L}\p{N}\n]+$/u.test(text.slice(from, to)));
   const all = unit ? chosenIn(text) : [];
   const [before, after] = [all.findLast(({ to }) => to <= caret), all.find(({ from }) => from >= caret)];
   if (way === "Backward") return before && isNext(before.to, caret) ? { from: before.from, to: caret } : undefined;
-  return after && isNext(caret, after.from) ? { from: caret, to: after.to } : undefined;
+  if (after && isNext(caret, after.from)) return { from: caret, to: after.to };
+  // Firefox would delete the invisible start of the mention together with the character before it.
+  return after && [...text.slice(caret, after.from)].length === 1 ? { from: caret, to: after.from } : undefined;
 }
 
 /** What is left in `text` of the mentions that a deletion at `caret` has cut out of `former`. @param {string} former @param {string} text @param {number} caret @returns {Range | undefined} */
