@@ -6,6 +6,9 @@
 //! 1. The home lists the members that it has [kept](Rules::kept) on the word of their records, each with the account's site.
 //! 2. If that site finds that such a member has left, the account's record names the room as [left](super::people::Person::left).
 //! 3. The home ends the membership. The member is then no longer among the kept ones, so a new invitation counts.
+//!
+//! Under the rules of version 0.9 a member stays among the kept ones if the room becomes public again, because the member's site may
+//! not have seen the room as private at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,14 +38,15 @@ impl Sites {
         &self,
         room_id: &str,
         access: Option<&Access>,
+        outlasts_opening: bool,
     ) -> BTreeMap<String, String> {
-        let access = access.filter(|access| access.is_private);
+        let access = access.filter(|access| access.is_private || outlasts_opening);
         let Some((former, access)) = self.directory.rules(room_id).zip(access) else {
             return BTreeMap::new();
         };
-        if former.access.as_ref().is_some_and(|access| access.is_private) {
-            let mut kept = former.kept.clone();
-            kept.retain(|user, _| access.invited.contains(user));
+        let mut kept = former.kept.clone();
+        kept.retain(|user, _| access.invited.contains(user));
+        if !access.is_private || former.access.as_ref().is_some_and(|access| access.is_private) {
             return kept;
         }
         let was_invited =
@@ -53,7 +57,8 @@ impl Sites {
         let with_site = |user: &String| {
             Some((user.clone(), self.directory.home(&Class::Person.of(user))?.clone()))
         };
-        joined.filter_map(with_site).collect()
+        kept.extend(joined.filter_map(with_site));
+        kept
     }
 }
 

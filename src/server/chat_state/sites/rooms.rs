@@ -22,7 +22,7 @@ use crate::server::chat_state::rooms::{Rooms, old_lists};
 
 use crate::domain::ids::Name;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8, V0_9};
 use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -186,8 +186,10 @@ impl Publisher<'_> {
         let last = self.stamps().last_stamp(room_id);
         let grants =
             former.map(|former| former.grants.after(former.access.as_ref(), access.as_ref(), last));
-        let kept =
-            self.now.has_rules(V0_8).then(|| self.sites.kept_members(room_id, access.as_ref()));
+        let kept = self
+            .now
+            .has_rules(V0_8)
+            .then(|| self.sites.kept_members(room_id, access.as_ref(), self.now.has_rules(V0_9)));
         let rules = Rules {
             access,
             kept: kept.unwrap_or_default(),
