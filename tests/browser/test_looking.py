@@ -28,6 +28,12 @@ WATCH = """
 """
 IS_TOLD = """const last = sent.findLast((it) => it.content?.shows);
   return last?.content.shows === arguments[0] && last.content.hidden === arguments[1] && got.some((it) => it.message_id === last.message_id)"""
+CROWD = """const {parse} = JSON;
+    JSON.parse = (text) => {
+      const frame = parse(text);
+      if (frame?.type === 'STATUS' && frame.content.limits?.clients) [frame.content.limits.clients.now, window.isCrowded] = [5000, true];
+      return frame;
+    }"""
 
 
 @unittest.skipIf(IS_FIREFOX, "needs DevTools")
@@ -114,9 +120,23 @@ class Looking(Case):
             self.assertIn("HEARTBEAT", (json.loads(line)["type"] for line in bob.lines))
             self.assertEqual(bob.ask("HEARTBEAT")["type"], "ACK")
 
-    def test_a_hidden_page_moves_later_and_loses_no_notification(self):
+    def seem_crowded(self):
+        """The page learns of 5,000 clients when it is next shown."""
+        self.page.js(CROWD)
+        self.page.js("hide(false)")
+        self.page.until("the page has the status", lambda: self.page.js("return window.isCrowded"))
+
+    def test_a_hidden_page_of_a_small_team_moves_at_once(self):
+        # In a crowd it would wait for longer than this test.
+        self.show("lobby", is_hidden=True)
+        self.page.js("Math.random = () => 10")
+        self.server.kill()
+        self.page.until("it has moved", lambda: self.page.js("return /^on /.test(server.textContent) && server.textContent") not in (False, f"on {self.server.name}"))
+
+    def test_a_hidden_page_in_a_crowd_moves_later_and_loses_no_notification(self):
         page = self.page
         page.wait_until_installed()
+        self.seem_crowded()
         page.js("document.querySelector('#notifications').click(); Math.random = () => 0.3")
         self.show("lobby", is_hidden=True)
         page.js("sent.length = 0; window.killed = Date.now()")
@@ -128,6 +148,7 @@ class Looking(Case):
 
     def test_a_page_that_is_shown_stops_waiting(self):
         # It would wait for longer than this test.
+        self.seem_crowded()
         self.show("lobby", is_hidden=True)
         self.page.js("Math.random = () => 10")
         self.server.kill()
