@@ -51,9 +51,13 @@ impl Source {
         self.beside_log(MACHINE_SETTINGS).unwrap_or_default()
     }
 
-    /// The addresses that the servers had when a generation was made.
+    /// The addresses that the servers had when a generation was made, and the latest ones that its place has.
     pub(super) fn server_addresses(&self) -> Vec<String> {
-        self.beside_log(SERVERS).unwrap_or_default()
+        let latest = self
+            .fetched
+            .as_ref()
+            .and_then(|fetched| fetched.backups.read_addresses(&fetched.generation).ok());
+        [self.beside_log(SERVERS), latest].into_iter().flatten().flatten().collect()
     }
 
     /// The chats from which a generation's chat has taken over, by the records of its place. These may be later than the generation.

@@ -43,6 +43,19 @@ class TakeOver(MachineCase):
         until("the rehearsal has stopped", lambda: successor_of(spare) == real_id)
         self.assertEqual([successor_of(machine) for machine in real], [None] * 3)
 
+    def test_a_trial_finds_a_chat_that_has_moved_since_its_backup(self):
+        (real, trial), place = self.machines(2), self.folder()
+        self.found([real], "--backup-to", place)
+        Bot(real, "bot").post(real, "lobby", "hello")
+        real.back_up()
+        [note] = place.glob("backups/*/addresses_*")
+        former = note.read_bytes()
+        real.draw_address()
+        real.set_up("init", "--move")
+        until("the place has the new address", lambda: note.read_bytes() != former)
+        trial.set_up("init", "--restore", place, "--key-file", real.key)
+        self.assertIn(f"still runs, and answers at {real.address}", trial.operate("backups", "take-over", id_of(real), "--yes", code=1).stderr)
+
     def test_a_successor_at_a_new_address_stops_the_old_machines_and_each_returns_with_one_command(self):
         *old, new = self.machines(3)
         # Each machine has a backup folder of its own.

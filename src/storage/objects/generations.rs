@@ -5,6 +5,7 @@
 //!   backups/CLUSTER/files/33-5be0…                           the shared files, once for all generations
 //!   backups/CLUSTER/done/GENERATION                          the manifest. It is written last, and removed first
 //!   backups/CLUSTER/replaces/OTHER_TIME                      the operator has given up the cluster OTHER, and the generations in this list
+//!   backups/CLUSTER/addresses_KEY                            where its servers are now, as far as they have told this place
 //! ```
 //!
 //! A cluster changes only what is below its own id, or below one that it replaces. So an empty cluster that starts after a disaster, or a
@@ -28,6 +29,7 @@ use crate::domain::{ClusterId, Key};
 use crate::storage::files;
 use crate::storage::uploads::{FileId, Uploads};
 
+mod addresses;
 pub(crate) mod chats;
 mod cipher;
 mod manifest;

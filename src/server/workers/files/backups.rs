@@ -54,6 +54,8 @@ struct Schedule<'a> {
     is_outranked: bool,
     /// When this server last wrote a generation because it was outranked.
     overruled_at: Option<Instant>,
+    /// The servers' addresses, as this server has last written them to the place.
+    addresses: Vec<String>,
 }
 
 pub(super) fn is_backup(task: &Task) -> bool {
@@ -77,6 +79,7 @@ impl FileService<'_> {
             abandoned: Abandoned::new(),
             is_outranked: false,
             overruled_at: None,
+            addresses: Vec::new(),
         };
         // A restart must not hide a fault.
         self.cluster().map(schedule).filter(|it| it.ledger.fault.is_some()).inspect(Schedule::tell);
@@ -182,6 +185,7 @@ impl Schedule<'_> {
         if !self.server.is_in_charge(self.plan) {
             return Ok(Progress::Skipped("it does not lead, or does not vote".into()));
         }
+        self.write_addresses();
         // The time comes first: the generation has all that was committed by then.
         let new = self.backups.begin(self.cluster, now_ms());
         if is_taken || self.survey.contains_key(&new) {
@@ -193,6 +197,7 @@ impl Schedule<'_> {
         }
         if is_due {
             self.add(&new)?;
+            self.write_addresses();
         }
         let progress = match self.usable().next() {
             Some((newest, it)) if it.is_whole() => {
@@ -218,6 +223,19 @@ impl Schedule<'_> {
             self.is_pruned = true;
         }
         Ok(progress)
+    }
+
+    /// Keeps the addresses in the place current. The generations are whole without them, so a failure is only tried again at the next look.
+    fn write_addresses(&mut self) {
+        let addresses = self.server.server_addresses();
+        let newest = self.usable().next().map(|(generation, _)| generation);
+        let Some(newest) = newest.filter(|newest| newest.format == FORMAT) else { return };
+        if addresses != self.addresses {
+            match self.backups.write_addresses(newest, &addresses) {
+                Ok(()) => self.addresses = addresses,
+                Err(error) => log::warn!("cannot write the addresses to {}: {error}", self.plan.to),
+            }
+        }
     }
 
     /// Lists the generations. Their parts are compared only after a change, and now and then.

@@ -70,6 +70,14 @@ impl FileService<'_> {
         self.catches_up().then(|| self.look(count))?.filter(|_| !self.in_use.is_stopped())
     }
 
+    /// The addresses of all servers that this server knows, with its own.
+    pub(super) fn server_addresses(&self) -> Vec<String> {
+        self.look(|_, core| {
+            let others = core.servers.values().map(|server| &server.address);
+            others.chain([&core.config.address]).map(ToString::to_string).collect()
+        })
+    }
+
     /// Adds to the copy the settings and addresses that the log lacks. Secrets only if the backup is encrypted.
     fn copy_settings(&self, data: &Path) -> io::Result<()> {
         let bytes = self.look(|engine, core| {
@@ -77,10 +85,7 @@ impl FileService<'_> {
             values.retain(|name, _| core.config.key.is_some() || !is_secret(name));
             serde_json::to_vec(&values)
         })?;
-        let addresses = self.look(|_, core| {
-            let others = core.servers.values().map(|server| &server.address);
-            serde_json::to_vec(&others.chain([&core.config.address]).collect::<Vec<_>>())
-        })?;
+        let addresses = serde_json::to_vec(&self.server_addresses())?;
         let put = |name, bytes: &[u8]| {
             Folder(data.join(COPY)).put(name, bytes.len() as u64, &mut &*bytes)
         };

@@ -1,0 +1,33 @@
+//! The latest addresses of a chat's servers, beside its generations. Servers join and move after a backup, and a restored chat has to find
+//! them before it takes over.
+
+use std::io::{self, Read};
+
+use super::{Backups, Generation};
+
+/// The longest list that is read, in bytes.
+const LIST_BYTES_MAX: u64 = 1 << 20;
+
+/// A JSON array, encrypted like the data of a generation. Each key has its own object.
+fn object_name(generation: &Generation) -> String {
+    format!("addresses_{}", generation.key_tag)
+}
+
+impl Backups {
+    /// Replaces the addresses of the chat that has made `generation`.
+    pub(crate) fn write_addresses(
+        &self,
+        generation: &Generation,
+        addresses: &[String],
+    ) -> io::Result<()> {
+        let (path, bytes) =
+            (generation.path(&object_name(generation)), serde_json::to_vec(addresses)?);
+        self.put(&path, bytes.len() as u64, &mut &bytes[..]).map(drop)
+    }
+
+    /// The latest addresses of the chat that has made `generation`. Fails for a chat before version 0.9, which has written none.
+    pub(crate) fn read_addresses(&self, generation: &Generation) -> io::Result<Vec<String>> {
+        let (_, object) = self.open(generation, &object_name(generation))?;
+        Ok(serde_json::from_reader(object.take(LIST_BYTES_MAX))?)
+    }
+}
