@@ -42,6 +42,8 @@ struct Fetched {
     generation: Generation,
     manifest: Manifest,
     folder: TempDir,
+    /// The latest addresses of the chat's servers.
+    addresses: Vec<String>,
     skips_damage: bool,
 }
 
@@ -53,11 +55,9 @@ impl Source {
 
     /// The addresses that the servers had when a generation was made, and the latest ones that its place has.
     pub(super) fn server_addresses(&self) -> Vec<String> {
-        let latest = self
-            .fetched
-            .as_ref()
-            .and_then(|fetched| fetched.backups.read_addresses(&fetched.generation).ok());
-        [self.beside_log(SERVERS), latest].into_iter().flatten().flatten().collect()
+        let mut addresses: Vec<String> = self.beside_log(SERVERS).unwrap_or_default();
+        addresses.extend(self.fetched.iter().flat_map(|fetched| fetched.addresses.clone()));
+        addresses
     }
 
     /// The chats from which a generation's chat has taken over, by the records of its place. These may be later than the generation.
@@ -130,7 +130,15 @@ impl Source {
         let manifest = backups.read(&generation, folder.path()).map_err(failed)?;
         // Version 0.4 went on without a damaged file, and programs may rely on that.
         let skips_damage = choice.skip_damaged_files || generation.format == 1;
-        let fetched = Some(Fetched { backups, generation, manifest, folder, skips_damage });
+        let addresses = match backups.read_addresses(&generation) {
+            Err(error) if !skips_damage => {
+                let remedy = "--skip-damaged-files goes on without the servers' latest addresses";
+                return Err(StartError::Other(format!("{error}; {remedy}")));
+            }
+            read => read.unwrap_or_default(),
+        };
+        let fetched =
+            Some(Fetched { backups, generation, manifest, folder, addresses, skips_damage });
         Ok(Self { fetched, ..source })
     }
 

@@ -25,9 +25,13 @@ impl Backups {
         self.put(&path, bytes.len() as u64, &mut &bytes[..]).map(drop)
     }
 
-    /// The latest addresses of the chat that has made `generation`. Fails for a chat before version 0.9, which has written none.
+    /// The latest addresses of the chat that has made `generation`. A chat before version 0.9 has written none.
     pub(crate) fn read_addresses(&self, generation: &Generation) -> io::Result<Vec<String>> {
-        let (_, object) = self.open(generation, &object_name(generation))?;
-        Ok(serde_json::from_reader(object.take(LIST_BYTES_MAX))?)
+        let (name, mut bytes) = (object_name(generation), Vec::new());
+        if self.store.size(&generation.path(&name))?.is_none() {
+            return Ok(Vec::new());
+        }
+        self.open(generation, &name)?.1.take(LIST_BYTES_MAX).read_to_end(&mut bytes)?;
+        Ok(serde_json::from_slice(&bytes)?)
     }
 }
