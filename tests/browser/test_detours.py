@@ -53,7 +53,7 @@ class Detours(TwoRooms):
         page.wait_for("[name=timer]")
         page.press("at noon")
         self.assertEqual(self.draft("[name=timer] textarea"), "see you at noon")
-        page.click("[name=timer] button")
+        page.click("[name=timer] .primary")
         page.until("the draft has become a timer", lambda: self.draft() == "")
 
         with Client(self.servers.servers[0], "visitor", rooms=()):
