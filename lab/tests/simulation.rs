@@ -263,6 +263,9 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     // A server that had restarted refused a guest its own name, because a lost session had once had that name.
     let keep = Some(vec![0, 1, 2, 3, 4, 5, 8]);
     run_seeds(911_391..911_392, &Options { nodes: None, keep, ..sequencer() });
+    // The operator did not name the address of a wiped and removed server that had no peers.
+    let (design, keep) = (Design::Raft, Some(vec![0]));
+    run_seeds(71_155..71_156, &Options { design, nodes: None, keep, ..Options::default() });
     // The simulator skipped half an hour while the log stood still, so the correction of a clock looked like a further jump.
     run_seeds(
         911_526..911_527,

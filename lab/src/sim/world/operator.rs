@@ -147,7 +147,10 @@ impl World {
             }
             Some(MemberRole::Voter | MemberRole::Joining | MemberRole::Wiped) => {}
             Some(MemberRole::Learner) | None => {
-                let request = MemberContent::Add { id, address: None };
+                // A server without other peers knows nobody after a wipe, so the leader must be given its address.
+                let knows_nobody = host == 0 && self.plan.known_peers == 1 && !self.plan.discovery;
+                let address = knows_nobody.then(|| self.machines[host].address.clone());
+                let request = MemberContent::Add { id, address };
                 if self.ask_leader(leader, &request).is_some() {
                     self.count("voter added");
                 }
