@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::accounts::ways_in::Audited;
 use super::upgrade::RulesVersion::{V0_5, V0_6, V0_7};
-use super::{Account, Denial, Noted, Now, People, PeopleEditor};
+use super::{Account, Denial, Noted, Now, People, PeopleEditor, Tag};
 use crate::domain::content::Role;
 use crate::domain::content::audit::Act;
 use crate::domain::content::mail::{Email, OwnAddress};
@@ -154,7 +154,8 @@ impl MailEntry {
     pub(super) fn uses_rules_0_7(&self, people: &People) -> bool {
         match self {
             Self::Forgot { email } => {
-                people.accounts().values().any(|account| account.has_address(email))
+                let mut tagged = people.accounts().tagged(&Tag::address(email));
+                tagged.any(|(_, account)| account.has_address(email))
             }
             Self::Of(name, Change::Set { email }) => {
                 let own = people.account(name).and_then(Account::own_address);
@@ -168,14 +169,19 @@ impl MailEntry {
 impl People {
     /// Whether `text` may mention an account that gets its unread mentions by mail.
     pub(super) fn may_mail_mention_in(&self, text: &str) -> bool {
-        let mut mailboxes = self.accounts().values().flat_map(|account| &account.mail);
-        text.contains(['@', '＠']) && mailboxes.any(|mailbox| mailbox.collects())
+        let collects = |account: &Account| account.mail.as_deref().is_some_and(Mailbox::collects);
+        text.contains(['@', '＠']) && self.accounts().any(collects)
     }
 }
 
 impl Mailbox {
     pub(crate) fn is_confirmed(&self) -> bool {
         self.own.as_ref().is_some_and(|it| it.confirmed)
+    }
+
+    /// Its address, and the former one.
+    pub(super) fn addresses(&self) -> impl Iterator<Item = &Email> {
+        self.own.iter().map(|own| &own.email).chain(&self.former)
     }
 
     pub(crate) fn collects(&self) -> bool {
@@ -414,8 +420,8 @@ impl PeopleEditor<'_> {
         let (name, change) = match asked {
             MailEntry::Of(name, change) => (name, change),
             MailEntry::Forgot { email } => {
-                let found =
-                    self.people.accounts().iter().filter(|it| it.1.may_reset(&email, now_ms));
+                let tagged = self.people.accounts().tagged(&Tag::address(&email));
+                let found = tagged.filter(|(_, account)| account.may_reset(&email, now_ms));
                 for name in found.map(|it| it.0.clone()).collect::<Vec<_>>() {
                     let mailbox = self.people.account_mut(&name)?.mailbox();
                     mailbox.reset_ms = Some(now_ms);

@@ -72,6 +72,7 @@ pub(crate) mod rights;
 pub mod rooms;
 pub(crate) mod settings;
 mod shared_map;
+mod shared_table;
 #[cfg(feature = "sites")]
 pub(crate) mod sites;
 mod snapshot;
@@ -94,6 +95,7 @@ pub(crate) use no_sites as sites;
 pub(crate) use overview::Overview;
 pub(crate) use people::People;
 pub use people::former::Erasure;
+pub(crate) use people::tags::Tag;
 pub use people::{accounts, sessions};
 use relation::Relation;
 pub(crate) use rights::Rights;
@@ -101,6 +103,7 @@ pub use rooms::access::Access;
 pub(crate) use rooms::invitations::members_of;
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 use shared_map::SharedMap;
+use shared_table::SharedTable;
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
 
 /// The last applied entry, and the rules that hold from there on.

@@ -62,22 +62,6 @@ impl<V: Clone> SharedMap<V> {
         self.0.remove_mut(name);
         Some(value)
     }
-
-    /// The names of the values for which the condition `holds`. Looks at all values.
-    pub(crate) fn names_where(&self, holds: impl Fn(&V) -> bool) -> Vec<String> {
-        self.0.iter().filter(|(_, value)| holds(value)).map(|(name, _)| name.clone()).collect()
-    }
-
-    /// Calls `change` for those values. The others stay shared.
-    pub(crate) fn change_where(
-        &mut self,
-        holds: impl Fn(&V) -> bool,
-        mut change: impl FnMut(&mut V),
-    ) {
-        for name in self.names_where(holds) {
-            self.get_mut(&name).into_iter().for_each(&mut change);
-        }
-    }
 }
 
 impl<V: Serialize> Serialize for SharedMap<V> {
@@ -100,7 +84,7 @@ mod tests {
     fn a_copy_keeps_its_values_and_shares_the_unchanged_ones() {
         let mut map: SharedMap<u32> = serde_json::from_str(r#"{"c":3,"a":1,"b":2}"#).unwrap();
         let copy = map.clone();
-        map.change_where(|value| *value == 1, |value| *value = 7);
+        *map.get_mut("a").unwrap() = 7;
         *map.or_default("d") += 4;
         assert_eq!((map.remove("b"), map.remove("b")), (Some(2), None));
         assert_eq!(serde_json::to_string(&map).unwrap(), r#"{"a":7,"c":3,"d":4}"#);

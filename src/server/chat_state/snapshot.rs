@@ -50,7 +50,9 @@ use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
 use super::upgrade::trial::Trial;
-use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session, SharedMap};
+use super::{
+    Access, Account, Erasure, Now, People, ReplicatedStorage, Session, SharedMap, SharedTable,
+};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
 use crate::domain::content::ancestry::terms::TermEnds;
@@ -80,7 +82,7 @@ struct Head {
     digest: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chain: Option<Link>,
-    accounts: SharedMap<Account>,
+    accounts: SharedTable<Account>,
     #[serde(default, skip_serializing_if = "SharedMap::is_empty")]
     access: SharedMap<Access>,
     /// The time of the last message that was dropped.
@@ -192,11 +194,11 @@ pub struct FrozenStorage {
     head: Head,
     /// In no order.
     sessions: Vec<Arc<Session>>,
-    notes: SharedMap<Arc<Notes>>,
-    rules: SharedMap<Arc<RoomRules>>,
-    members: SharedMap<Arc<Members>>,
+    notes: SharedTable<Arc<Notes>>,
+    rules: SharedTable<Arc<RoomRules>>,
+    members: SharedTable<Arc<Members>>,
     files: BTreeMap<Index, Arc<KnownFile>>,
-    account_rooms: SharedMap<Arc<AccountRooms>>,
+    account_rooms: SharedTable<Arc<AccountRooms>>,
     pushes: Vec<SavedPush>,
     online: BTreeMap<String, Online>,
     rooms: FrozenRooms,
@@ -271,7 +273,7 @@ impl ReplicatedStorage {
             log_time_ms: self.now.ms,
             digest: self.chain.digest,
             chain: self.chain.link,
-            accounts: SharedMap::clone(self.people.accounts()),
+            accounts: SharedTable::clone(self.people.accounts()),
             access: self.rooms.access().clone(),
             forgotten_ms: self.messages.forgotten_ms(),
             erasures: self.people.removed().erasures.clone(),

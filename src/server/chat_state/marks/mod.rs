@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use self::notes::Notes;
-use super::{Denial, MarkEditor, Relation, SharedMap};
+use super::{Denial, MarkEditor, Relation, SharedTable};
 use crate::domain::Index;
 use crate::domain::content::{InboxItem, Notify};
 use crate::domain::ids::partners;
@@ -56,8 +56,8 @@ pub(crate) struct Followed {
 /// The marks of all users. A snapshot shares them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Marks {
-    notes: SharedMap<Arc<Notes>>,
-    by_user: SharedMap<Arc<AccountRooms>>,
+    notes: SharedTable<Arc<Notes>>,
+    by_user: SharedTable<Arc<AccountRooms>>,
     /// The accounts whose clients are not told of a change yet. No part of the replicated state.
     changed: BTreeSet<String>,
     /// The same for the rooms that have gained or lost a follower.
@@ -77,7 +77,7 @@ pub(crate) struct Marks {
 }
 
 impl Marks {
-    pub(super) fn by_user(&self) -> &SharedMap<Arc<AccountRooms>> {
+    pub(super) fn by_user(&self) -> &SharedTable<Arc<AccountRooms>> {
         &self.by_user
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Marks;
 use crate::domain::Index;
 use crate::server::chat_state::MarkEditor;
-use crate::server::chat_state::SharedMap;
+use crate::server::chat_state::SharedTable;
 
 /// The room of the marker that says until when a user's clients without positions have received messages.
 pub const ALL_ROOMS: &str = "";
@@ -35,7 +35,7 @@ pub(crate) struct Notes {
 }
 
 impl Marks {
-    pub(crate) fn all_notes(&self) -> &SharedMap<Arc<Notes>> {
+    pub(crate) fn all_notes(&self) -> &SharedTable<Arc<Notes>> {
         &self.notes
     }
 

@@ -1,14 +1,16 @@
-//! All accounts by name. The map knows which accounts the last entry has touched, and when tokens expire.
+//! All accounts by name. The map knows which accounts the last entry has touched, when tokens expire, and who has a [`Tag`].
 //!
 //! So a server checks only the sessions of those accounts, and no caller can forget to report a change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::ops::{Deref, RangeInclusive};
 
 use super::accounts::Account;
+use super::tags::Tag;
 use crate::domain::Index;
 use crate::domain::content::Role;
-use crate::server::chat_state::SharedMap;
+use crate::server::chat_state::SharedTable;
 
 /// What the answer to PEOPLE says about an account, without its status and its presence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,18 +30,25 @@ impl Listing {
     }
 }
 
+/// Accounts with their names.
+type Tagged<'a> = std::vec::IntoIter<(&'a String, &'a Account)>;
+
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AccountMap {
-    by_name: SharedMap<Account>,
+    by_name: SharedTable<Account>,
+    /// The keys of `by_name`, for listing the accounts page by page.
+    names: BTreeSet<String>,
     /// The names that the last entry has touched, each with its listing before that. No part of the replicated state.
     touched: BTreeMap<String, Option<Listing>>,
     /// An index of the other accounts: the log time at which each of their tokens expires, or has expired.
     expiries: BTreeSet<(u64, String)>,
+    /// Another one: their tags.
+    tags: BTreeSet<(Tag, String)>,
 }
 
 impl Deref for AccountMap {
-    type Target = SharedMap<Account>;
+    type Target = SharedTable<Account>;
 
     fn deref(&self) -> &Self::Target {
         &self.by_name
@@ -47,15 +56,18 @@ impl Deref for AccountMap {
 }
 
 impl AccountMap {
-    pub(super) fn of(by_name: SharedMap<Account>) -> Self {
+    pub(super) fn of(by_name: SharedTable<Account>) -> Self {
         let expiries = by_name.keys().flat_map(|name| expiries_of(&by_name, name)).collect();
-        Self { by_name, touched: BTreeMap::new(), expiries }
+        let tags = by_name.keys().flat_map(|name| tags_of(&by_name, name)).collect();
+        let names = by_name.keys().cloned().collect();
+        Self { by_name, names, touched: BTreeMap::new(), expiries, tags }
     }
 
     /// The next entry begins.
     pub(super) fn forget_touched(&mut self) {
         while let Some((name, _)) = self.touched.pop_first() {
             self.expiries.extend(expiries_of(&self.by_name, &name));
+            self.tags.extend(tags_of(&self.by_name, &name));
         }
     }
 
@@ -63,6 +75,7 @@ impl AccountMap {
     pub(super) fn touch(&mut self, name: &str) {
         if !self.touched.contains_key(name) {
             expiries_of(&self.by_name, name).for_each(|expiry| _ = self.expiries.remove(&expiry));
+            tags_of(&self.by_name, name).for_each(|tag| _ = self.tags.remove(&tag));
             self.touched.insert(name.into(), self.by_name.get(name).map(Listing::of));
         }
     }
@@ -72,18 +85,20 @@ impl AccountMap {
         self.by_name.get_mut(name)
     }
 
-    /// For what each message of a bot changes. The caller must leave the account's rights, tokens and listing alone.
+    /// For what each message of a bot changes. The caller must leave the account's rights, tokens, tags and listing alone.
     pub(super) fn get_mut_for_messages(&mut self, name: &str) -> Option<&mut Account> {
         self.by_name.get_mut(name)
     }
 
     pub(super) fn insert(&mut self, name: String, account: Account) {
         self.touch(&name);
+        self.names.insert(name.clone());
         self.by_name.insert(name, account);
     }
 
     pub(super) fn remove(&mut self, name: &str) -> Option<Account> {
         self.touch(name);
+        self.names.remove(name);
         self.by_name.remove(name)
     }
 
@@ -126,18 +141,65 @@ impl AccountMap {
         all.map(|(_, name)| name).collect()
     }
 
+    /// The accounts after the name `after`, by name.
+    pub(crate) fn after(&self, after: &str) -> impl Iterator<Item = (&String, &Account)> + use<'_> {
+        let names = self.names.range::<str, _>((Excluded(after), Unbounded));
+        names.filter_map(|name| Some((name, self.by_name.get(name)?)))
+    }
+
+    /// The accounts with `tag`, by name.
+    pub(crate) fn tagged(&self, tag: &Tag) -> Tagged<'_> {
+        self.tagged_after(tag, "", usize::MAX)
+    }
+
+    /// The first `most` accounts with `tag` after the name `after`.
+    pub(crate) fn tagged_after(&self, tag: &Tag, after: &str, most: usize) -> Tagged<'_> {
+        let later = self.tags.range((Excluded((tag.clone(), after.to_owned())), Unbounded));
+        let indexed = later.take_while(|(other, _)| other == tag).take(most).map(|(_, name)| name);
+        let has_tag = |name: &&String| tags_of(&self.by_name, name).any(|(other, _)| other == *tag);
+        let touched = self.touched().filter(|name| name.as_str() > after).filter(has_tag);
+        let names: BTreeSet<&String> = indexed.chain(touched).collect();
+        let accounts = names.into_iter().filter_map(|name| Some((name, self.by_name.get(name)?)));
+        accounts.take(most).collect::<Vec<_>>().into_iter()
+    }
+
     fn unindexed(&self) -> impl Iterator<Item = (u64, String)> {
         self.touched().flat_map(|name| expiries_of(&self.by_name, name))
     }
 }
 
-fn expiries_of(accounts: &SharedMap<Account>, name: &str) -> impl Iterator<Item = (u64, String)> {
+fn expiries_of(accounts: &SharedTable<Account>, name: &str) -> impl Iterator<Item = (u64, String)> {
     accounts.get(name).into_iter().flat_map(Account::expiries).map(move |ms| (ms, name.into()))
+}
+
+fn tags_of(accounts: &SharedTable<Account>, name: &str) -> impl Iterator<Item = (Tag, String)> {
+    accounts.get(name).into_iter().flat_map(Tag::all_of).map(move |tag| (tag, name.into()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tags_follow_each_change_and_are_listed_by_name() {
+        let staff = |map: &AccountMap, after, most| -> Vec<String> {
+            map.tagged_after(&Tag::Staff, after, most).map(|(name, _)| name.clone()).collect()
+        };
+        let mut map = AccountMap::default();
+        for (name, role) in [("ann", Role::Member), ("bob", Role::Admin), ("cem", Role::Admin)] {
+            map.insert(name.into(), Account::new(1, role));
+        }
+        map.insert("dan".into(), Account::new(1, Role::Moderator));
+        map.forget_touched();
+        map.get_mut("ann").unwrap().role = Role::Moderator;
+        map.get_mut("cem").unwrap().is_disabled = true;
+        for _ in 0..2 {
+            assert_eq!(staff(&map, "", 9), ["ann", "bob", "dan"]);
+            assert_eq!([staff(&map, "", 1), staff(&map, "ann", 1)], [["ann"], ["bob"]]);
+            map.forget_touched();
+        }
+        assert_eq!(AccountMap::of(map.by_name.clone()).tags, map.tags);
+    }
 
     #[test]
     fn expiries_and_listings_follow_each_change() {

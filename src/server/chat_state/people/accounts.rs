@@ -429,8 +429,7 @@ impl People {
         after: &str,
         most: usize,
     ) -> impl Iterator<Item = (&String, &Account)> {
-        use std::ops::Bound::{Excluded, Unbounded};
-        self.accounts.range::<str, _>((Excluded(after), Unbounded)).take(most)
+        self.accounts.after(after).take(most)
     }
 }
 

@@ -7,7 +7,7 @@ use self::accounts::Account;
 use self::former::RemovedAccounts;
 use self::organisation::Team;
 use self::sessions::{SavedSession, Session, Sessions};
-use super::{Now, SharedMap};
+use super::{Now, SharedTable};
 use crate::domain::shown_names::ShownNames;
 
 mod account_map;
@@ -24,6 +24,7 @@ pub(super) mod organisation;
 mod renaming;
 mod sections;
 pub mod sessions;
+pub(crate) mod tags;
 mod timed_status;
 
 /// See the module.
@@ -44,7 +45,7 @@ pub(crate) struct People {
 impl People {
     /// Those in the first line of a snapshot. Their sessions [follow](Self::restore_session).
     pub(super) fn restored(
-        accounts: SharedMap<Account>,
+        accounts: SharedTable<Account>,
         removed: RemovedAccounts,
         team: Team,
         now: Now,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Rooms, old_lists};
-use crate::server::chat_state::SharedMap;
+use crate::server::chat_state::SharedTable;
 
 /// How a member stands to the access rules of its room. Each rank includes those before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -112,7 +112,7 @@ impl Rooms {
         recorded.chain(listed).filter(has_rank).collect()
     }
 
-    pub(crate) fn all_members(&self) -> &SharedMap<Arc<Members>> {
+    pub(crate) fn all_members(&self) -> &SharedTable<Arc<Members>> {
         &self.members
     }
 

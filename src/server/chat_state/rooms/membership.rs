@@ -11,7 +11,7 @@ use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Account, Denial, Noted, RoomEditor};
+use crate::server::chat_state::{Account, Denial, Noted, RoomEditor, Tag};
 
 /// What happens to a user in a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,9 +112,12 @@ impl RoomEditor<'_> {
     /// Accounts with the role `moderator` manage all public rooms, and a room that was only named is nobody's.
     fn keep_moderator(&mut self, room_id: &str) {
         let is_staff = |user: &str| self.people.active_role(user) >= Some(Role::Moderator);
-        let needs_one = self.rooms.access.get(room_id).is_some_and(|it| {
-            it.is_private || it.is_created && !self.people.accounts().keys().any(|it| is_staff(it))
-        });
+        let has_staff = || self.people.accounts().tagged_after(&Tag::Staff, "", 1).len() > 0;
+        let needs_one = self
+            .rooms
+            .access
+            .get(room_id)
+            .is_some_and(|it| it.is_private || it.is_created && !has_staff());
         let able = || {
             self.rooms
                 .records(room_id)

@@ -15,7 +15,7 @@ use self::removals::Removal;
 use self::rules::Verdicts;
 use crate::domain::Index;
 use crate::domain::content::{Rule, Topic};
-use crate::server::chat_state::SharedMap;
+use crate::server::chat_state::SharedTable;
 
 pub(super) mod access;
 pub(super) mod access_index;
@@ -36,9 +36,9 @@ pub use super::marks::notes::{ALL_ROOMS, UserNotes};
 pub(crate) struct Rooms {
     access: AccessLists,
     /// A snapshot shares them.
-    rules: SharedMap<Arc<RoomRules>>,
+    rules: SharedTable<Arc<RoomRules>>,
     /// A snapshot shares them, too.
-    members: SharedMap<Arc<Members>>,
+    members: SharedTable<Arc<Members>>,
     /// The rooms in which the last entry has changed a role. No part of the replicated state.
     changed: BTreeSet<String>,
     /// An index of `members`: the rooms of each member, sorted.
@@ -121,7 +121,7 @@ impl Rooms {
         former.unwrap_or_default()
     }
 
-    pub(super) fn all_rules(&self) -> &SharedMap<Arc<RoomRules>> {
+    pub(super) fn all_rules(&self) -> &SharedTable<Arc<RoomRules>> {
         &self.rules
     }
 

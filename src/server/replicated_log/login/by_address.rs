@@ -5,7 +5,7 @@
 
 use crate::domain::Message;
 use crate::domain::content::mail::Email;
-use crate::server::chat_state::Account;
+use crate::server::chat_state::{Account, Tag};
 use crate::server::core::{Handled, Request};
 use crate::server::replicated_log::LogEngine;
 
@@ -25,7 +25,7 @@ pub(crate) fn user_of(
         engine.must_be_current(&request.conn.to_string(), request.msg)?;
     }
     let find = |fits: fn(&Account, &Email) -> bool| -> Vec<_> {
-        let accounts = engine.storage.people.accounts().iter();
+        let accounts = engine.storage.people.accounts().tagged(&Tag::address(address));
         accounts
             .filter(|(_, account)| account.password().is_some() && fits(account, address))
             .collect()

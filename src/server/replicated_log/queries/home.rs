@@ -59,7 +59,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         home.saved = storage.marks.saved(user).map(|(_, index)| index).collect();
         if account.role == Role::Admin {
             home.invitations = storage.people.open_invitations(token_time_ms(storage, step));
-            let mut accounts = storage.people.accounts().iter();
+            let mut accounts = storage.people.accounts().after("");
             home.has_invited = !home.invitations.is_empty()
                 || accounts.any(|(name, other)| name != user && !other.is_bot());
             home.has_imported = !storage.imports.is_empty();

@@ -16,7 +16,7 @@ use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Account, Overview, People};
+use crate::server::chat_state::{Account, Overview, People, Tag};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::account::operator_session;
@@ -217,15 +217,14 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
 /// How mail fares, if it is turned on and this server leads.
 pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
     let server = smtp_server(engine, core)?;
-    let accounts =
-        || engine.storage.people.accounts().iter().filter(|(_, account)| !account.is_disabled);
-    let settled = accounts().filter(|(_, account)| !has_queued_mail(Some(account)));
+    let tagged = |tag| engine.storage.people.accounts().tagged(&tag);
+    let settled = tagged(Tag::RefusedMail).filter(|(_, account)| !has_queued_mail(Some(account)));
     let refusals =
         settled.filter_map(|(name, it)| Some((name, it.own_address()?.refusal.as_ref()?)));
     let refusals: Vec<_> = refusals.collect();
     Some(MailStatus {
         server,
-        waiting: accounts()
+        waiting: tagged(Tag::QueuedMail)
             .filter_map(|it| it.1.mail.as_ref())
             .map(|mailbox| mailbox.count_letters())
             .sum(),

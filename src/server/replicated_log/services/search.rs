@@ -11,7 +11,7 @@
 //! Promise: what the user may not read changes no answer. The index decides nothing. Each message comes from the store, and the step that sends it has checked that it is not deleted, and
 //! that the user could get it by JOIN_ROOM and HISTORY, without knowing a key or the name of a secret room.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
@@ -72,12 +72,26 @@ pub(crate) struct SearchJob {
 
 impl SearchJob {
     /// The user names and display names of the people whose mentions the user sees by display name. A program sees the stored text.
-    pub(crate) fn shown_people(&self, storage: &ReplicatedStorage) -> Vec<(String, String)> {
-        let Some(typist) = &self.typist else { return Vec::new() };
-        let known = storage.people.accounts().iter().filter(|(user, account)| {
-            !account.display_name.is_empty() && storage.rights().may_know_user(typist, user)
+    ///
+    /// The returned function looks at all accounts, so the caller runs it without the node's lock.
+    pub(crate) fn shown_people(
+        &self,
+        storage: &ReplicatedStorage,
+    ) -> impl FnOnce() -> Vec<(String, String)> + use<> {
+        let accounts = self.typist.is_some().then(|| (**storage.people.accounts()).clone());
+        let guest = self.typist.as_ref().filter(|user| storage.people.is_restricted(user));
+        let known: Option<BTreeSet<String>> = guest.map(|guest| {
+            let users = storage.people.accounts().keys();
+            users.filter(|user| storage.rights().may_know_user(guest, user)).cloned().collect()
         });
-        known.map(|(user, account)| (user.clone(), account.display_name.clone())).collect()
+        move || {
+            let all = accounts.iter().flat_map(|accounts| accounts.iter());
+            let shown = all.filter(|(user, account)| {
+                !account.display_name.is_empty()
+                    && known.as_ref().is_none_or(|known| known.contains(*user))
+            });
+            shown.map(|(user, account)| (user.clone(), account.display_name.clone())).collect()
+        }
     }
 
     /// The index after which it searches `room_id`. `Index::MAX` if the user may not read that room, or has asked to leave it out.

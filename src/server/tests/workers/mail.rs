@@ -72,7 +72,7 @@ impl Play<Mailer, Post> {
     }
 
     fn count_queued(&self) -> usize {
-        let accounts = self.state().people.accounts().values();
+        let accounts = self.state().people.accounts().iter().map(|(_, account)| account);
         accounts.flat_map(|account| &account.mail).map(|mailbox| mailbox.count_letters()).sum()
     }
 

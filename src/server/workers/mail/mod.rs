@@ -12,7 +12,7 @@ use crate::domain::{Kind, Message, Secret};
 use crate::server::chat_state::jumps::SHORT_WAIT_MS;
 use crate::server::chat_state::mail::{Change, Letter, MailEntry, Purpose};
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::{Overview, ReplicatedStorage};
+use crate::server::chat_state::{Overview, ReplicatedStorage, Tag};
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::{ServerNode, Step};
@@ -73,7 +73,7 @@ fn queue_of(user: &str, letter: &Letter) -> String {
 type Queued<'a> = BTreeMap<String, (&'a String, &'a Letter)>;
 
 fn queued(state: &ReplicatedStorage) -> Queued<'_> {
-    let accounts = state.people.accounts().iter().filter(|(_, account)| !account.is_disabled);
+    let accounts = state.people.accounts().tagged(&Tag::QueuedMail);
     let letters = accounts.flat_map(|(user, account)| {
         let letters = account.mail.iter().flat_map(|mailbox| mailbox.next_letters());
         letters.map(move |letter| (queue_of(user, letter), (user, letter)))
@@ -166,17 +166,14 @@ impl Mailer {
     /// Begins a collected mail for the next account, if one is due. Returns false if no account is left in this tick.
     fn check_next_account(&mut self, leader: &mut Leader<Self>) -> Read<bool> {
         if self.unchecked.is_empty() && self.checked_at.is_none_or(|at| leader.now >= at + TICK) {
-            let accounts = leader.state.people.accounts_after(&self.last_checked, usize::MAX);
-            let wanting = accounts.filter(|(_, account)| {
-                let mailbox = account.mail.as_ref().filter(|_| !account.is_disabled);
-                mailbox.is_some_and(|mailbox| {
-                    mailbox.collects() && !mailbox.owed.contains_key(&Purpose::Unread)
-                })
+            let (accounts, after) = (leader.state.people.accounts(), &self.last_checked);
+            let next = accounts.tagged_after(&Tag::CollectedMail, after, ACCOUNTS_PER_TICK);
+            let last = next.clone().nth(ACCOUNTS_PER_TICK - 1);
+            self.last_checked = last.map(|(user, _)| user.clone()).unwrap_or_default();
+            let wanting = next.filter(|(_, account)| {
+                account.mail.iter().all(|mailbox| !mailbox.owed.contains_key(&Purpose::Unread))
             });
-            self.unchecked =
-                wanting.take(ACCOUNTS_PER_TICK).map(|(user, _)| user.clone()).collect();
-            self.last_checked =
-                self.unchecked.get(ACCOUNTS_PER_TICK - 1).cloned().unwrap_or_default();
+            self.unchecked = wanting.map(|(user, _)| user.clone()).collect();
         }
         let Some(user) = self.unchecked.last() else { return Ok(false) };
         let old_ms = leader.now_ms.saturating_sub(self.settings.after.as_millis() as u64);

@@ -76,7 +76,7 @@ impl Search {
     ) {
         let (begin, mut paused) = (Instant::now(), Duration::ZERO);
         let people = self.look(|engine, _| job.shown_people(&engine.storage));
-        job.query.include_mentions(&people);
+        job.query.include_mentions(&people());
         let page = reader.and_then(|reader| {
             let running = Running {
                 search: self,

@@ -26,7 +26,7 @@ impl Account {
 
 impl People {
     pub(crate) fn has_programs(&self) -> bool {
-        self.accounts.values().any(Account::admits_programs)
+        self.accounts.any(Account::admits_programs)
     }
 
     /// Records the present tokens, when the rules of version 0.6 begin.

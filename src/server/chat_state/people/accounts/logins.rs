@@ -17,7 +17,7 @@ use crate::domain::refusal_text::sentence;
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::people::People;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
-use crate::server::chat_state::{Denial, Effect, PeopleEditor};
+use crate::server::chat_state::{Denial, Effect, PeopleEditor, Tag};
 
 /// The most tokens of an account from each [`Source`]. A further sign-on replaces the one that ends first.
 const OF_SOURCE_MAX: usize = 25;
@@ -146,6 +146,14 @@ impl Account {
         self.tokens.get(&token)?.source
     }
 
+    /// Its tokens that sign-ons have made.
+    pub(crate) fn sign_on_tokens(&self) -> impl Iterator<Item = TokenId> {
+        let tokens = self.tokens.iter();
+        tokens
+            .filter(|(_, known)| matches!(known.source, Some(Source::Browser | Source::Jwt)))
+            .map(|(token, _)| *token)
+    }
+
     /// Whether there can be a login with a password.
     pub(super) fn takes_password(&self) -> bool {
         self.linked.is_none() && (self.factor.is_some() || !self.needs_factor)
@@ -202,16 +210,14 @@ impl People {
     /// The name of the account of `subject`.
     pub(crate) fn name_of_subject(&self, subject: &Subject) -> Option<&String> {
         let has_it = |it: &Account| it.linked.as_ref().is_some_and(|it| it.subject == *subject);
-        self.accounts.iter().find(|(_, account)| has_it(account)).map(|(name, _)| name)
+        let mut tagged = self.accounts.tagged(&Tag::subject(subject));
+        tagged.find(|(_, account)| has_it(account)).map(|(name, _)| name)
     }
 
     /// The name of the account that has `token` from a sign-on, if that is valid at the log time `now_ms`.
     pub(crate) fn signed_on_with(&self, token: TokenId, now_ms: u64) -> Option<&String> {
-        let has_it = |it: &Account| {
-            matches!(it.source_of(token), Some(Source::Browser | Source::Jwt))
-                && it.token(&token, now_ms).is_some()
-        };
-        self.accounts.iter().find(|(_, account)| has_it(account)).map(|(name, _)| name)
+        let mut tagged = self.accounts.tagged(&Tag::SignOn(token));
+        tagged.find(|(_, account)| account.token(&token, now_ms).is_some()).map(|(name, _)| name)
     }
 
     /// The account of `session`, unless that has logged in with the token of a program.

@@ -267,7 +267,7 @@ fn finish_search(team: &mut Team) {
     team.cluster.step(&"n2".into(), |node, step| {
         let (engine, core) = node.parts::<LogEngine>().unwrap();
         let job = engine.services.search.next_job().unwrap();
-        job.shown_people(&engine.storage);
+        job.shown_people(&engine.storage)();
         engine.services.search.searched(core, &job, (SearchPage::default(), 0), step);
     });
     team.cluster.run();
