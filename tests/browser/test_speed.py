@@ -1,4 +1,4 @@
-"""How fast the page shows an account's rooms, a long room, and a long paste."""
+"""How fast the page shows an account's rooms, a quiet conversation, a long room, and a long paste."""
 
 import json
 import os
@@ -10,6 +10,7 @@ from unittest import mock
 
 from tests.browser.test_writing import ALL, BACKSPACE, PASTE
 from tests.harness import servers
+from tests.harness.bots import Bot
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.servers import Client, until
 
@@ -113,6 +114,70 @@ class ManyRooms(Case):
     def test_german_takes_at_most_a_tenth_longer_than_the_old_program(self):
         new, old = self.medians("de")
         self.assertLessEqual(new, 1.1 * old)
+
+
+# Opens a room by its link, and returns the time until a frame with its last message is drawn.
+OPEN = """const [room, text, done] = arguments;
+const began = performance.now();
+document.querySelector(`#rooms a[href='#${room}']`).click();
+(function look() {
+    const isShown = [...document.querySelectorAll('.scroller .message .body')].some((body) => body.textContent === text);
+    requestAnimationFrame(() => (isShown ? setTimeout(() => done(performance.now() - began)) : look()));
+})()"""
+
+
+@unittest.skipUnless(os.environ.get("TIMED") and os.environ.get("OLD"), "measures time: make pages OLD=PROGRAM")
+class QuietConversations(Case):
+    """Alice has 200 conversations of 50 messages. Later messages of others have pushed these out of the server's memory."""
+
+    PARTNERS = tuple(f"p{number:03}" for number in range(200))
+
+    def prepare(self):
+        cluster = self.cluster(["127.0.0.1"])
+        [server] = cluster.servers
+        cluster.add_user("alice", PASSWORD)
+        tokens = {name: Bot(cluster, name).token for name in self.PARTNERS}
+        with Client(server, "alice", PASSWORD) as alice:
+            alice.say("see you")
+        for name in self.PARTNERS:
+            with Client(server, name, tokens[name], rooms=()) as partner:
+                for number in range(50):
+                    partner.say(f"an ordinary line of {name}, number {number}", f"alice+{name}")
+        # 24 MiB, in tails that are shorter than a block.
+        for at, name in enumerate(self.PARTNERS):
+            with Client(server, name, tokens[name], rooms=()) as partner:
+                for other in (self.PARTNERS[at - distance] for distance in range(1, 6)):
+                    for _ in range(8):
+                        partner.say(os.urandom(1570).hex(), "+".join(sorted([name, other])))
+        # A restart empties the cache of blocks.
+        server.kill()
+        server.start()
+        page = self.browser(cluster.wait().url() + "#lobby")
+        page.log_in("alice", PASSWORD)
+        page.wait_until_installed()
+        wanted = [f"{name} 50 50" for name in self.PARTNERS[-3:]]
+        page.devtools("Page.addScriptToEvaluateOnNewDocument", source=WATCH.replace("WANTED", json.dumps(wanted)))
+        page.go("about:blank")
+        return page, cluster.url()
+
+    def test_the_first_view_and_a_conversation_open_as_fast_as_with_the_old_program(self):
+        runs = []
+        for program in (servers.PROGRAM, os.environ["OLD"]):
+            with mock.patch.object(servers, "PROGRAM", program):
+                runs.append((*self.prepare(), [], []))
+        for name in self.PARTNERS[100:132]:
+            for page, url, views, openings in runs:
+                page.go(url + "#lobby")
+                views.append(page.call("/execute/async", {"script": "window.shown.then(arguments[0])", "args": []}))
+                page.wait_for(".body", "see you")
+                openings.append(page.call("/execute/async", {"script": OPEN, "args": [f"alice+{name}", f"an ordinary line of {name}, number 49"]}))
+                page.go("about:blank")
+                # The browser's work of closing the page must not count for the next one.
+                time.sleep(0.5)
+        (view, opening), (old_view, old_opening) = ([median_of_pairs(times) for times in measured] for _, _, *measured in runs)
+        print(f"the first view takes {view:.0f} ms, and {old_view:.0f} ms before; a conversation {opening:.0f} ms, and {old_opening:.0f} ms before")
+        self.assertLessEqual(view, 1.1 * old_view)
+        self.assertLessEqual(opening, old_opening + 20)
 
 
 DRAWN = """(function look() {
