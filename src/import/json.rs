@@ -21,15 +21,42 @@ const REMEDY: &str = "repair the export, or make it again";
 /// The JSON pointer of a field that is not imported, and the words for [`Sink::left_out`].
 pub(super) type Unused = (&'static str, &'static str);
 
-/// Reports each of the `unused` fields that has content in `value`.
-pub(super) fn report_unused(value: &Value, unused: &[Unused], example: &str, sink: &mut dyn Sink) {
-    let has_content = |field: &Value| match field {
+fn has_content(field: &Value) -> bool {
+    match field {
         Value::Null | Value::Bool(false) => false,
         Value::String(text) => !text.is_empty(),
         Value::Array(items) => !items.is_empty(),
         Value::Object(fields) => !fields.is_empty(),
-        Value::Bool(true) | Value::Number(_) => true,
-    };
+        Value::Number(number) => number.as_u64() != Some(0),
+        Value::Bool(true) => true,
+    }
+}
+
+/// The fields of one kind of object. A field that is in neither list is reported, too, so a later version of a format loses nothing unseen.
+pub(super) struct Shape {
+    /// The names of the fields that the reader uses, with spaces between them.
+    pub(super) used: &'static str,
+    pub(super) unused: &'static [Unused],
+    /// The words for all other fields. The report shows their names.
+    pub(super) others: &'static str,
+}
+
+impl Shape {
+    /// Reports each field of `value` that has content, and is not used.
+    pub(super) fn report(&self, value: &Value, example: &str, sink: &mut dyn Sink) {
+        report_unused(value, self.unused, example, sink);
+        let named = self.unused.iter().filter_map(|(pointer, _)| pointer.split('/').nth(1));
+        let known = self.used.split(' ').chain(named);
+        for (name, field) in value.as_object().into_iter().flatten() {
+            if has_content(field) && !known.clone().any(|known| known == name) {
+                sink.left_out(self.others, name);
+            }
+        }
+    }
+}
+
+/// Reports each of the `unused` fields that has content in `value`.
+pub(super) fn report_unused(value: &Value, unused: &[Unused], example: &str, sink: &mut dyn Sink) {
     for (pointer, what) in unused {
         if value.pointer(pointer).is_some_and(has_content) {
             sink.left_out(what, example);

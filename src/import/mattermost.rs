@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 
 use self::directory::{Directory, conversation};
 use super::archive::{Archive, Listing, comparable};
-use super::json::{self, Fault, Unused, VALUES_MAX, list, report_unused, text};
+use super::json::{self, Fault, Shape, VALUES_MAX, list, text};
 use super::records::{Attachment, Export, ImportError, Opened, Person, Post, Reaction, Sink};
 use crate::domain::input::json::{check, count, parse};
 use crate::gateway::slack_text;
@@ -25,11 +25,20 @@ const ENDINGS: [&str; 3] = ["import.jsonl", ".jsonl", ".json"];
 
 /// The length of Mattermost's ids.
 const ID_BYTES: usize = 26;
-const UNUSED_OF_POST: [Unused; 3] = [
-    ("/flagged_by", "marks of saved messages"),
-    ("/thread_followers", "choices to follow a thread"),
-    ("/priority", "priorities of messages"),
-];
+const POST: Shape = Shape {
+    used: "team channel channel_members user type message props create_at edit_at reactions attachments is_pinned",
+    unused: &[
+        ("/flagged_by", "marks of saved messages"),
+        ("/thread_followers", "choices to follow a thread"),
+        ("/priority", "priorities of messages"),
+    ],
+    others: "other fields of messages",
+};
+const PROPS: Shape = Shape {
+    used: "attachments card from_webhook override_username webhook_display_name",
+    unused: &[],
+    others: POST.others,
+};
 
 struct Mattermost {
     archive: Archive,
@@ -179,6 +188,17 @@ fn thread(body: &RawValue, files: &Files, sink: &mut dyn Sink) -> Result<(), Fau
     Ok(())
 }
 
+/// Reports the parts of `message` that are not imported.
+fn report_parts(message: &Value, room: &str, sink: &mut dyn Sink) {
+    POST.report(message, room, sink);
+    PROPS.report(&message["props"], room, sink);
+    for action in
+        list(&message["props"]["attachments"]).iter().flat_map(|card| list(&card["actions"]))
+    {
+        sink.left_out("buttons, menus and other parts of messages", text(&action["name"]));
+    }
+}
+
 /// `message`, unless it is left out.
 fn post(
     message: &Value,
@@ -206,7 +226,7 @@ fn post(
         sink.left_out_files(shared.len());
         return None;
     };
-    report_unused(message, &UNUSED_OF_POST, room, sink);
+    report_parts(message, room, sink);
     let person = webhook_of(&message["props"]).unwrap_or_else(|| Person::unlisted(&user));
     let sender = person.id.clone();
     sink.person(person);
@@ -217,6 +237,8 @@ fn post(
     // What a webhook has sent, in Slack's format.
     let cards = serde_json::json!({"attachments": message["props"]["attachments"]});
     lines.push(text::convert(&slack_text::markdown(&cards, &text::Cards), team, sink));
+    // Mattermost shows this text beside the message.
+    lines.push(text::convert(text(&message["props"]["card"]), team, sink));
     let (mut attachments, mut checksum) = (Vec::new(), crc32fast::Hasher::new());
     checksum.update(source.as_bytes());
     checksum.update(cards.to_string().as_bytes());

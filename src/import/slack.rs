@@ -6,12 +6,14 @@
 //!   ROOM/2024-03-01.json                                the messages of one day; ROOM is a name, or the id of a conversation
 //!   …/ID/NAME  or  …/ID-NAME                            files, in any folder; most exports only link to them
 //!   emojis/NAME.png                                     the team's own emoji, which only other tools add
+//!   canvases.json  lists.json  huddle_transcripts.json  and the other documents, which the report names
 //!   teams/NAME/…                                        Enterprise Grid: all of these for each workspace
 //! ```
 //!
 //! The days are read twice, because the name for an id may stand only in a later message.
 
 mod directory;
+mod documents;
 mod fetch;
 mod files;
 mod messages;
@@ -23,7 +25,7 @@ use serde_json::Value;
 
 use self::directory::{Labels, add_person, room};
 pub(crate) use self::fetch::Fetcher;
-use self::files::file_in;
+use self::files::{file_in, is_day};
 use super::archive::{Archive, Listing, comparable};
 use super::json::{self, list, text};
 use super::records::{Attachment, Export, ImportError, Opened, RoomKind, Sink};
@@ -93,48 +95,49 @@ fn in_workspace(name: &str) -> (&str, &str) {
     name.split_at(name.len() - rest.len())
 }
 
-/// The folder of the entry `name`, if that has the messages of a day.
+/// The folder of the entry `name`, if that may have the messages of a day.
 fn folder_of_day(name: &str) -> Option<&str> {
     let is_json = Path::new(name).extension().is_some_and(|end| end == "json");
-    let is_day = is_json && in_workspace(name).1.contains('/') && file_in(name).is_none();
+    let is_day = is_json
+        && in_workspace(name).1.contains('/')
+        && file_in(name).is_none()
+        && documents::kind_of(in_workspace(name).1).is_none();
     name.rsplit_once('/').filter(|_| is_day).map(|(folder, _)| folder)
 }
 
 impl Export for Slack {
     fn read(&mut self, sink: &mut dyn Sink) -> Result<(), ImportError> {
         let total = self.archive.entries().len();
-        for number in 0..total {
-            if folder_of_day(&self.archive.entries()[number].name).is_some() {
-                // The second pass reports damage.
-                let _ = json::elements("", self.archive.read(number).1, |message| {
-                    self.context.labels.learn(&message);
-                    Ok(())
-                });
-            }
-            sink.progress(number as u64 + 1, 2 * total as u64);
-        }
+        let days = self.find_days(sink);
         sink.team(&self.team);
-        let rooms = self.read_directory(sink)?;
+        let (rooms, of_documents) = (self.read_directory(sink)?, self.folders_of_comments());
         for number in 0..total {
             let entry = &self.archive.entries()[number];
             let (name, is_empty) = (entry.name.clone(), entry.size < 5);
             let inner = in_workspace(&name).1;
-            let is_list =
-                PEOPLE.contains(&inner) || inner == GROUPS || ROOMS.iter().any(|it| it.0 == inner);
-            match folder_of_day(&name).map(|folder| rooms.get(folder)) {
+            let is_list = PEOPLE.contains(&inner)
+                || [GROUPS, documents::COMMENTS].contains(&inner)
+                || ROOMS.iter().any(|it| it.0 == inner);
+            let folder = folder_of_day(&name).filter(|_| days.contains(&number));
+            match folder.map(|folder| rooms.get(folder)) {
                 Some(Some(room)) => {
                     let (files, input) = self.archive.read(number);
-                    json::elements(&name, input, |message| {
+                    json::elements(&name, input, |mut message| {
+                        messages::unescape_links(&mut message);
                         messages::post(&message, (room, &name), &mut self.context, files, sink)
                             .map_or(Ok(()), |post| sink.post(post))
                     })?;
                 }
                 Some(None) => {
-                    sink.skipped("days of rooms that the export does not list", &name);
+                    let are_comments = folder.is_some_and(|folder| of_documents.contains(folder))
+                        || documents::has_comments(inner);
+                    if !are_comments {
+                        sink.skipped("days of rooms that the export does not list", &name);
+                    }
                     let (files, input) = self.archive.read(number);
                     // The entry may be no day at all.
                     let _ = json::elements(&name, input, |message| {
-                        messages::skip(&message, &name, &self.context, files, sink);
+                        messages::skip(&message, (&name, are_comments), &self.context, files, sink);
                         Ok(())
                     });
                 }
@@ -142,6 +145,9 @@ impl Export for Slack {
                     sink.emoji(Listing(self.archive.entries()).attachment(number, emoji));
                 }
                 None if is_list || is_empty || file_in(&name).is_some() => {}
+                None if let Some(what) = documents::kind_of(inner) => {
+                    documents::report(what, &name, self.archive.read(number).1, sink);
+                }
                 None => sink.left_out("parts of the export that hold no messages", &name),
             }
             sink.progress((total + number) as u64 + 1, 2 * total as u64);
@@ -159,6 +165,44 @@ impl Export for Slack {
 }
 
 impl Slack {
+    /// The numbers of the entries with messages. This first pass also learns the names for ids.
+    fn find_days(&mut self, sink: &mut dyn Sink) -> BTreeSet<usize> {
+        let (total, mut days) = (self.archive.entries().len(), BTreeSet::new());
+        for number in 0..total {
+            let name = &self.archive.entries()[number].name;
+            if folder_of_day(name).is_some() {
+                // An entry with another name than a date is a day only if it has a message.
+                let mut has_messages = name.rsplit('/').next().is_some_and(is_day);
+                // The second pass reports damage.
+                let _ = json::elements("", self.archive.read(number).1, |message| {
+                    self.context.labels.learn(&message);
+                    has_messages |= !message["ts"].is_null();
+                    Ok(())
+                });
+                days.extend(has_messages.then_some(number));
+            }
+            sink.progress(number as u64 + 1, 2 * total as u64);
+        }
+        days
+    }
+
+    /// The folders with the comments on canvases and lists.
+    fn folders_of_comments(&mut self) -> BTreeSet<String> {
+        let mut folders = BTreeSet::new();
+        for number in 0..self.archive.entries().len() {
+            let name = self.archive.entries()[number].name.clone();
+            if let (workspace, documents::COMMENTS) = in_workspace(&name) {
+                // The folders of a damaged list are reported as those of unknown rooms.
+                let _ = json::elements(&name, self.archive.read(number).1, |listed| {
+                    let names = [&listed["name"], &listed["id"]].map(text);
+                    folders.extend(names.map(|name| comparable(&format!("{workspace}{name}"))));
+                    Ok(())
+                });
+            }
+        }
+        folders
+    }
+
     /// Passes on the people and the rooms. Returns the ids of the rooms by the names of their folders.
     fn read_directory(
         &mut self,

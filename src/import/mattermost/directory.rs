@@ -7,18 +7,44 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::import::json::{Fault, Unused, first, list, report_unused, text};
+use crate::import::json::{Fault, Shape, first, list, text};
 use crate::import::records::{ADMINS, FACTORS, Person, PersonKind, Room, RoomKind, Sink};
 
-const UNUSED_OF_PERSON: [Unused; 4] = [
-    ("/profile_image", "profile pictures"),
-    ("/custom_status/text", "statuses"),
-    ("/position", "job titles"),
-    ("/notify_props", "settings for notifications"),
-];
-const UNUSED_OF_MEMBER: [Unused; 1] = [("/favorite", "marks of favourite rooms")];
-const UNUSED_OF_CONVERSATION: [Unused; 2] =
-    [("/header", "topics of conversations"), ("/favorited_by", "marks of favourite rooms")];
+const PERSON: Shape = Shape {
+    used: "username email first_name last_name nickname display_name roles teams delete_at locale auth_service auth_data mfa_active",
+    unused: &[
+        ("/profile_image", "profile pictures"),
+        ("/custom_status/text", "statuses"),
+        ("/position", "job titles"),
+        ("/notify_props", "settings for notifications"),
+    ],
+    others: "other fields of people",
+};
+const MEMBER_OF_TEAM: Shape =
+    Shape { used: "name roles channels", unused: &[], others: MEMBER.others };
+const MEMBER: Shape = Shape {
+    used: "name roles scheme_user scheme_admin scheme_guest",
+    unused: &[("/favorite", "marks of favourite rooms")],
+    others: "other fields of members",
+};
+const TEAM: Shape = Shape {
+    used: "name display_name type allow_open_invite",
+    unused: &[("/description", "descriptions of teams")],
+    others: "other fields of teams",
+};
+const CHANNEL: Shape = Shape {
+    used: "team name display_name type header purpose scheme deleted_at delete_at",
+    unused: &[],
+    others: "other fields of channels",
+};
+const CONVERSATION: Shape = Shape {
+    used: "members participants",
+    unused: &[
+        ("/header", "topics of conversations"),
+        ("/favorited_by", "marks of favourite rooms"),
+    ],
+    others: CHANNEL.others,
+};
 
 #[derive(Default)]
 pub(super) struct Directory {
@@ -51,16 +77,12 @@ impl Directory {
                 let (name, is_closed) =
                     (&body["name"], body["type"] == "I" || body["allow_open_invite"] == false);
                 self.titles.insert(text(name).into(), first([&body["display_name"], name]).into());
-                report_unused(
-                    &body,
-                    &[("/description", "descriptions of teams")],
-                    text(name),
-                    sink,
-                );
+                TEAM.report(&body, text(name), sink);
                 self.closed.extend(is_closed.then(|| text(name).into()));
             }
             "channel" => {
                 self.add_channel(&body);
+                CHANNEL.report(&body, "", sink);
                 if !text(&body["scheme"]).is_empty() {
                     sink.lost_right(
                         "permissions of single channels, such as who may post",
@@ -70,7 +92,7 @@ impl Directory {
             }
             "user" | "bot" => self.add_user(&body, kind == "bot", sink),
             // A conversation is added with its first message, and an emoji in the second pass.
-            "direct_channel" => report_unused(&body, &UNUSED_OF_CONVERSATION, "", sink),
+            "direct_channel" => CONVERSATION.report(&body, "", sink),
             "version" | "emoji" => {}
             "role" | "scheme" => sink.left_out("roles and permissions", text(&body["name"])),
             _ => sink.left_out("lines of an unknown type", kind),
@@ -110,11 +132,12 @@ impl Directory {
             _ if is_outside && is_disabled => PersonKind::Unknown,
             _ => PersonKind::Member,
         };
-        report_unused(user, &UNUSED_OF_PERSON, &id, sink);
+        PERSON.report(user, &id, sink);
         for team in teams {
+            MEMBER_OF_TEAM.report(team, "", sink);
             for channel in list(&team["channels"]) {
                 let room = format!("{}/{}", text(&team["name"]), text(&channel["name"]));
-                report_unused(channel, &UNUSED_OF_MEMBER, &room, sink);
+                MEMBER.report(channel, &room, sink);
                 if has_role(channel, "channel_admin") {
                     self.admins.entry(room.clone()).or_default().push(id.clone());
                 }
@@ -122,13 +145,18 @@ impl Directory {
             }
         }
         let full = format!("{} {}", text(&user["first_name"]), text(&user["last_name"])).into();
-        let display_name = first([&full, &user["display_name"], &user["nickname"]]).trim().into();
+        let display_name: String =
+            first([&full, &user["display_name"], &user["nickname"]]).trim().into();
+        if !["", &display_name].contains(&text(&user["nickname"]).trim()) {
+            sink.left_out("nicknames of people who have a full name", &id);
+        }
         let email = text(&user["email"]).into();
         let person = Person {
             name: id.clone(),
             id: id.clone(),
             display_name,
             email,
+            language: text(&user["locale"]).into(),
             kind,
             is_bot,
             is_disabled,

@@ -47,17 +47,42 @@ fn files_of<'a>(
     files
 }
 
-/// Reports a `message` of the entry `day`, whose room the export does not list.
+/// Reports a `message` of the entry `day`, whose room the export does not list, or which `is_comment` on a canvas or a list.
 pub(super) fn skip(
     message: &Value,
-    day: &str,
+    (day, is_comment): (&str, bool),
     context: &Context,
     entries: Listing,
     sink: &mut dyn Sink,
 ) {
     let count = files_of(message, context, entries, sink).len();
-    sink.skipped("messages of rooms that are not imported", day);
+    if is_comment {
+        sink.left_out("messages that comment on a canvas or a list", day);
+    } else {
+        sink.skipped("messages of rooms that are not imported", day);
+    }
     sink.left_out_files(count);
+}
+
+/// Removes Slack's `&amp;` from the addresses in `value`. An export has it also in fields that are no `mrkdwn`.
+pub(super) fn unescape_links(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(unescape_links),
+        Value::Object(fields) => {
+            // The label of a bare link is its address.
+            let is_bare = fields.get("text") == fields.get("url");
+            for (name, field) in fields {
+                let is_address = name.ends_with("url") || name.ends_with("link");
+                match field {
+                    Value::String(text) if is_address || is_bare && name == "text" => {
+                        *text = text.replace("&amp;", "&");
+                    }
+                    _ => unescape_links(field),
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Reports the blocks of `message` that show nothing as text, and the files of the messages that it shares.
@@ -126,7 +151,10 @@ pub(super) fn post(
         }
     }
     if post.text.is_empty() && post.attachments.is_empty() {
-        sink.left_out("messages without a text or a file", day);
+        let is_huddle = message["subtype"] == "huddle_thread";
+        let what =
+            if is_huddle { "notices of huddles" } else { "messages without a text or a file" };
+        sink.left_out(what, day);
         return None;
     }
     Some(post)
