@@ -173,6 +173,28 @@ class Personal(Case):
         cut = "return [...document.querySelectorAll(arguments[0])].filter((part) => part.scrollWidth > part.clientWidth).map((part) => part.textContent)"
         self.assertEqual(page.js(cut, f"{row('ann+bob')} > :is(span, small)"), [])
 
+    def test_the_app_stays_installable_with_any_logo(self):
+        def objections():
+            return [error["errorId"] for error in page.devtools("Page.getInstallabilityErrors")["installabilityErrors"]]
+
+        noise = '<filter id="n"><feTurbulence baseFrequency=".9"/><feColorMatrix values="3 0 0 0 -1 0 3 0 0 -1 0 0 3 0 -1 0 0 0 0 1"/></filter>'
+        page, file, types = self.page(), self.folder() / "logo.svg", []
+        for width, height, shape in [(600, 40, 'fill="navy"'), (9, 9, 'fill="white"'), (6000, 4000, 'fill="red"'), (512, 512, 'filter="url(#n)"')]:
+            file.write_text(f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}">{noise}<rect width="100%" height="100%" {shape}/></svg>')
+            page.click("#show-admin")
+            page.click("#admin nav [name=team]")
+            page.wait_for("form[name=logo]")
+            page.attach(file, "form[name=logo]")
+            page.wait_for("form[name=logo] .outcome", "saved")
+            logo = self.ann.ask("HOME")["content"]["logo"]
+            types.append(page.js("return fetch(arguments[0]).then((answer) => answer.headers.get('Content-Type'))", logo))
+            page.go("about:blank")
+            page.go(self.chat.url() + "#lobby")
+            page.server()
+            self.assertIn(logo, page.devtools("Page.getAppManifest")["data"])
+            page.until("Chromium has no objection", lambda: not objections())
+        self.assertEqual(types, ["image/png"] * 3 + ["image/jpeg"])
+
     def test_a_white_logo_gets_a_dark_ground(self):
         page, file = self.page(), self.folder() / "white.svg"
         file.write_text('<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"><circle cx="4" cy="4" r="3" fill="white"/></svg>')

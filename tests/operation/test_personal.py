@@ -44,7 +44,7 @@ class Personal(MachineCase):
         home = ann.ask("HOME", content={"emoji": True})["content"]
         self.assertEqual((home["sections"], home["card"], home.get("emoji")), ([SECTION], {"status": "At lunch", "status_until": until_ms}, None))
         self.assertEqual([person.get("status") for person in ann.ask("PEOPLE", content={"names": ["bob", "cem"]})["content"]["people"]], ["Here", None])
-        until("the manifest has the logo", lambda: manifest_of(server)["icons"] == [{"src": home["logo"], "sizes": "512x512"}])
+        until("the manifest has the logo", lambda: manifest_of(server)["icons"] == [{"src": home["logo"], "sizes": "512x512", "type": "image/png"}])
         self.assertEqual((manifest_of(server)["name"], http(server, "GET", f"/{home['logo']}")), ('Tea "Works"', (200, LOGO)))
 
     def test_a_backup_and_an_archive_have_all_of_it(self):

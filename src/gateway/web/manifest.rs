@@ -12,7 +12,9 @@ pub(super) fn of_team(plain: &[u8], name: &str, logo: &str) -> Vec<u8> {
     }
     if !logo.is_empty() {
         // The logo is not `maskable`: a launcher would cut off its corners.
-        manifest.insert("icons".into(), json!([{ "src": logo, "sizes": "512x512" }]));
+        // Chromium considers only icons that are announced as PNG, SVG or WebP. It then goes by the bytes, so a photo may be a JPEG.
+        let icon = json!({ "src": logo, "sizes": "512x512", "type": "image/png" });
+        manifest.insert("icons".into(), json!([icon]));
     }
     Value::Object(manifest).to_string().into()
 }
