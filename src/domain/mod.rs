@@ -18,6 +18,8 @@ pub(crate) mod webhook;
 pub mod chat;
 mod chat_text;
 pub(crate) mod emoji;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod excluded;
 pub(crate) mod formatting;
 pub(crate) mod host_name;
 pub(crate) mod keyed_id;

@@ -30,6 +30,8 @@ pub(crate) enum Cause {
     UnknownEmoji,
     /// Another room has the name or the title.
     RoomExists,
+    /// A limit on the number of rooms is reached, so waiting does not help.
+    TooManyRooms,
     /// The room is archived.
     Archived,
     /// The account logs in at another site.
@@ -120,7 +122,8 @@ impl RequestError {
 
 impl From<RequestError> for RefusedRequest {
     fn from(error: RequestError) -> Self {
-        error.because(Cause::Other)
+        let is_count = matches!(error, RequestError::TooManyRooms { .. });
+        error.because(if is_count { Cause::TooManyRooms } else { Cause::Other })
     }
 }
 

@@ -60,6 +60,7 @@ mod rooms;
 mod seats;
 #[cfg(feature = "slack")]
 mod slack;
+mod slack_ids;
 mod timers;
 mod view;
 
@@ -100,6 +101,10 @@ pub(crate) trait Server {
     /// Whether `user` is a member of `room`. The caller must have checked that its bot may see the room and the user.
     #[cfg(feature = "slack")]
     fn is_member(&self, user: &str, room: &str) -> bool;
+
+    /// The title of `room`, which may be empty, and whether it is private. The caller must have checked that its bot may see the room.
+    #[cfg(feature = "slack")]
+    fn title_of(&self, room: &str) -> (String, bool);
 
     /// The room and the index of the message that has `file`. The caller must check the right to that message.
     #[cfg(feature = "slack")]

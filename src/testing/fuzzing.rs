@@ -283,10 +283,16 @@ pub fn sharing(data: &[u8]) {
 #[cfg(feature = "previews")]
 pub fn previews(data: &[u8]) {
     use crate::domain::content::link_preview::{LinkPreview, with_preview};
-    use crate::server::workers::previews::{html, visit};
+    use crate::server::workers::previews::{codings, html, visit};
 
     let text = String::from_utf8_lossy(data);
     let _ = visit::is_usable_picture(data);
+    for coding in ["gzip", "deflate"] {
+        assert!(
+            codings::decoded(coding, data.into(), 4096)
+                .is_none_or(|(plain, _)| plain.len() <= 4096)
+        );
+    }
     let html::Summary { title, description, .. } =
         html::summary_of(data, text.lines().next().unwrap_or_default());
     let preview =

@@ -17,6 +17,7 @@ from tests.harness.linked_site import (
     PICTURE,
     TITLE,
     LinkedSite,
+    add_card,
     cards,
     fetch,
     fetching_from_loopback,
@@ -75,11 +76,28 @@ class Fetching(PreviewCase):
     def test_a_card_has_the_words_and_the_picture_of_its_page(self):
         ann, url = self.person("ann"), f"{self.site.url}/to//article#part"
         self.assertEqual(fetch(ann, url), ({"url": url, "title": TITLE, "description": DESCRIPTION}, PICTURE))
-        headers = {"accept", "host", "user-agent"}
+        headers = {"accept", "accept-encoding", "host", "user-agent"}
         self.assertEqual([(path, names - {"connection"}) for path, names in self.site.requests], [(path, headers) for path in ("/to//article", "/article", "/picture")])
         titles = {"/shift-jis": "灯台の歴史", "/latin-1": "Grüße vom Leuchtturm", "/markup": MARKUP, "/text": None, "/missing": None, "/circle": None}
         self.assertEqual({path: self.title(ann, path) for path in titles}, titles)
         self.assertEqual(fetch(ann, f"{self.site.url}/with-drawing")[1], b"")
+
+    def test_pages_and_pictures_are_read_as_sites_send_them(self):
+        eva = self.person("eva")
+        titles = {"/gzip/article": TITLE, "/refresh": TITLE, "/cut": "Cut", "/to//sign-in": None}
+        self.assertEqual({path: self.title(eva, path) for path in titles}, titles)
+        for url in (f"{self.site.url}/picture", f"{self.site.url}/gzip/picture"):
+            self.assertEqual(fetch(eva, url), ({"url": url, "title": "picture"}, PICTURE))
+
+    def test_an_operator_excludes_a_host_or_a_network(self):
+        finn, by_name = self.person("finn"), self.site.url.replace("127.0.0.1", "localhost")
+        self.addCleanup(self.team.operate, "settings", "set", "previews-except=none")
+        self.team.operate("settings", "set", "previews-except=corp.example,localhost")
+        self.assertEqual([self.title(finn, "/article"), self.title(finn, f"/to/{by_name}/article")], [TITLE, None])
+        self.assertEqual(fetch(finn, f"{self.site.url}/with/{by_name}/picture")[1], b"")
+        self.team.operate("settings", "set", "previews-except=127.0.0.0/24")
+        self.site.requests.clear()
+        self.assertEqual((self.title(finn, "/article"), fetch(finn, f"{by_name}/article"), self.site.requests), (None, (None, b""), []))
 
     def test_no_link_redirect_or_picture_leads_to_another_address(self):
         bob, closed = self.person("bob"), self.closed.url
@@ -109,6 +127,7 @@ class Fetching(PreviewCase):
         self.assertEqual(self.title(dora, "/huge"), "Huge")
         card, picture = fetch(dora, f"{self.site.url}/with-huge-picture")
         self.assertEqual((card["title"], picture), (TITLE, b""))
+        self.assertIsNone(self.title(dora, "/gzip/bomb"))
         self.assertLess(peak_mib() - before, 32)
         self.assertLess(self.site.huge_bytes, GIB // 10)
 
@@ -174,6 +193,29 @@ class Storing(PreviewCase):
         for file in files:
             self.assert_gone(file)
 
+    def test_a_late_card_is_no_edit_and_needs_its_message_and_its_link(self):
+        finn = self.person("finn", "late")
+        self.root.ask("JOIN_ROOM", room_id="late")
+        for _ in range(3):
+            finn.say(f"@root {TEXT}", "late")
+        kept, edited, deleted = (said for said, _ in stored(finn, "late"))
+        finn.ask("EDIT", room_id="late", content={"index": edited["seq"], "text": "no link"})
+        finn.ask("DELETE", room_id="late", content={"target": deleted["message_id"]})
+
+        def news():
+            [room] = self.root.ask("ROOMS", room_id="late")["content"]["rooms"]
+            return room.get("unread"), room.get("mentions")
+
+        before = news()
+        self.assertRaisesRegex(AssertionError, "NOT_", add_card, self.team, self.root, kept, URL)
+        self.assertRaisesRegex(AssertionError, "NOT_FOUND", add_card, self.team, finn, deleted, URL)
+        add_card(self.team, finn, edited, URL)
+        file = add_card(self.team, finn, kept, URL)
+        self.assertEqual(cards(self.team, self.root, "late"), [(f"@root {TEXT}", TITLE, PICTURE), ("no link", None, None)])
+        self.assertEqual((list(stored(finn, "late")[0][1]), news()), (["link_preview"], before))
+        finn.ask("DELETE", room_id="late", content={"target": kept["message_id"]})
+        self.assert_gone(file)
+
     def test_only_readers_get_the_picture(self):
         cem, dora = self.person("cem"), self.person("dora")
         file = post_card(self.team, cem, URL, "cem+root")
@@ -206,6 +248,8 @@ class Copies(unittest.TestCase):
             # This server has no exception for loopback.
             self.assertEqual((fetch(root, f"{site.url}/article"), site.requests), ((None, b""), []))
             post_card(team, root, URL)
+            root.say(TEXT)
+            add_card(team, root, stored(root)[-1][0], URL)
             root.ask("TIMER", room_id="lobby", content={"kind": "set", "id": "later", "what": "message", "at": FAR_MS, "text": TEXT, "link_preview": CARD})
         team.run("backup", data, backup, *team.key)
         server.kill()
@@ -220,6 +264,6 @@ class Copies(unittest.TestCase):
         for copy, is_on in ((team.wait(), True), (other, False)):
             with Sharer(copy.servers[0], "root", PASSWORD) as root:
                 root.ask("TIMER", content={"kind": "change", "id": "later", "at": FAR_MS // 4})
-                until("the timer has fired", lambda root=root: len(stored(root)) == 2)
-                self.assertEqual(cards(copy, root), [WHOLE, (TEXT, TITLE, None)])
+                until("the timer has fired", lambda root=root: len(stored(root)) == 3)
+                self.assertEqual(cards(copy, root), [WHOLE, WHOLE, (TEXT, TITLE, None)])
                 self.assertIs(root.ask("HOME")["content"]["link_previews"], is_on)

@@ -1,9 +1,10 @@
-"""A writer sees the card of a link before sending, and readers get it from the chat's own server."""
+"""A writer sees the card of a link before or after sending, and readers get it from the chat's own server."""
 
 from tests.browser.test_links import use
 from tests.browser.test_writing import ALL
 from tests.harness.browser import ENTER, PASSWORD, UP, Case
 from tests.harness.linked_site import MARKUP, TITLE, LinkedSite, fetching_from_loopback
+from tests.harness.servers import Client
 
 LAST = "#messages .message:last-child"
 
@@ -65,3 +66,29 @@ class LinkPreviews(Case):
         page.type("#field", ENTER)
         page.wait_for(f"{LAST}[data-state=safe]", "/stall")
         self.assertFalse(page.shows(".link-card"))
+
+    def test_a_card_follows_a_link_that_was_sent_at_once_or_corrected(self):
+        with fetching_from_loopback():
+            servers = self.cluster(["127.0.0.1"], "--guests", "no")
+        for name in ("ann", "bob"):
+            servers.add_user(name, PASSWORD, "--role", "admin")
+        with Client(servers.servers[0], "ann", PASSWORD) as ann:
+            ann.ask("TEAM", content={"kind": "link_previews", "enabled": True})
+        site, writer = self.closing(LinkedSite()), self.browser(servers.url())
+        reader = self.page = self.browser(servers.url())
+        writer.log_in("ann", PASSWORD)
+        reader.log_in("bob", PASSWORD)
+        writer.wait_for("#step-previews.done")
+
+        writer.type("#field", f"{site.url}/article" + ENTER)
+        self.shows_picture(LAST)
+        self.assertEqual((reader.texts(f"{LAST} .link-card b"), reader.shows(f"{LAST} .edited")), ([TITLE], False))
+        writer.type("#field", f"{site.url}/pitcure" + ENTER)
+        writer.wait_for(f"{LAST}[data-state=safe]", "/pitcure")
+        writer.type("#field", UP + ALL + f"{site.url}/picture" + ENTER)
+        reader.wait_for(f"{LAST} .of-picture b", "picture")
+        self.shows_picture(LAST)
+        reader.screenshot("link-preview-late")
+        writer.click(f"{LAST} time")
+        writer.click(f"{LAST} [name=unpreview]")
+        self.lacks(f"{LAST} .link-card")

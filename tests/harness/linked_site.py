@@ -2,6 +2,8 @@
 
 import base64
 import contextlib
+import functools
+import gzip
 import json
 import struct
 import threading
@@ -49,14 +51,25 @@ PAGES = {
     "/markup": ("text/html", f"<title>{MARKUP}</title>".encode()),
     "/shift-jis": ("text/html", '<meta charset="Shift_JIS"><title>灯台の歴史</title>'.encode("shift_jis")),
     "/latin-1": ("text/html; charset=ISO-8859-1", "<title>Grüße vom Leuchtturm</title>".encode("latin-1")),
+    "/refresh": ("text/html", b'<title>Redirecting</title><meta http-equiv="refresh" content="0; url=/article">'),
+    "/sign-in": ("text/html", b"<title>Sign in</title><input type=password>"),
     "/text": ("text/plain", b"<title>No page</title>"),
 }
 # The beginnings of the bodies that have 1 GiB.
 HUGE = {"/huge": b"<title>Huge</title>", "/huge-picture": PICTURE}
 
 
+@functools.cache
+def bomb() -> bytes:
+    """1 MiB of gzip that decodes to a title and 1 GiB of spaces."""
+    return gzip.compress(b"<title>Bomb</title>") + gzip.compress(b" " * (GIB >> 7)) * 128
+
+
 class Handler(BaseHTTPRequestHandler):
-    """`/to/URL` redirects to URL, and `/with/URL` has its picture there. `/stall` trickles until the site closes."""
+    """`/to/URL` redirects to URL, and `/with/URL` has its picture there. `/gzip/PATH` is compressed. `/stall` trickles until the site closes.
+
+    `/cut` ends before its announced length.
+    """
 
     server: "LinkedSite"
 
@@ -72,6 +85,13 @@ class Handler(BaseHTTPRequestHandler):
             self.begin(200, {"Content-Type": "text/html"})
             while not self.server.is_closed.wait(0.5):
                 self.wfile.write(b" ")
+        elif path == "/cut":
+            self.begin(200, {"Content-Type": "text/html", "Content-Length": "9999"})
+            self.wfile.write(b"<title>Cut</title>")
+        elif path.startswith("/gzip/"):
+            media_type, body = PAGES.get(path.removeprefix("/gzip"), ("text/html", None))
+            self.begin(200, {"Content-Type": media_type, "Content-Encoding": "gzip"})
+            self.wfile.write(gzip.compress(body) if body else bomb())
         elif path in HUGE:
             self.begin(200, {"Content-Type": "text/html"})
             self.wfile.write(HUGE[path])
@@ -124,6 +144,15 @@ def post_card(team: Team, client: Sharer, url: str, room: str = "lobby", picture
     file, path = client.reserve(len(picture), "link-preview")
     assert team.http(client.server, "PUT", path, picture).status == 204
     client.say(with_card({"url": url, "title": TITLE, "description": DESCRIPTION, "picture": file}, f"see {url}"), room)
+    return file
+
+
+def add_card(team: Team, client: Sharer, said: dict[str, Any], url: str) -> int:
+    """Gives the sent message `said` a card. Returns the number of its picture."""
+    file, path = client.reserve(len(PICTURE), "link-preview")
+    assert team.http(client.server, "PUT", path, PICTURE).status == 204
+    card = {"url": url, "title": TITLE, "picture": file}
+    client.ask("EDIT", room_id=said["room_id"], content={"index": said["seq"], "text": said["content"], "link_preview": card})
     return file
 
 

@@ -1,6 +1,6 @@
 """The card of a link, and its picture, at another site than the writer's."""
 
-from tests.harness.linked_site import PICTURE, TITLE, cards, post_card, stored
+from tests.harness.linked_site import PICTURE, TITLE, add_card, cards, post_card, stored
 from tests.harness.offices import SiteCase, texts
 from tests.harness.servers import until
 
@@ -37,6 +37,13 @@ class LinkPreviews(SiteCase):
         change(ann, 2, "EDIT", text="no link")
         change(bob, 3, "EDIT", text=TEXT, remove_preview=True)
         expect((URL, TITLE, PICTURE), ("no link", None, None), (TEXT, None, None), whole)
+        # Each writer adds a card later: Ann at the room's home, and Bob at the other site.
+        change(ann, 2, "EDIT", text=TEXT)
+        for site, person, position in zip(sites, people, [2, 3], strict=True):
+            add_card(site, person, stored(person)[position][0], URL)
+        expect((URL, TITLE, PICTURE), whole, whole, whole)
+        change(ann, 2, "EDIT", text="no link")
+        change(bob, 3, "EDIT", text=TEXT, remove_preview=True)
         change(bob, 4, "DELETE")
         change(ann, 1, "DELETE")
         expect(("no link", None, None), (TEXT, None, None))

@@ -50,6 +50,9 @@ const MAIL: [Verb; 2] = [Verb::InviteByMail, Verb::RemoveAddress];
 
 /// These are drawn last, so that a seed keeps the rest of its history.
 const OWN: [Verb; 3] = [Verb::SetLanguage, Verb::SetTimedStatus, Verb::PutInSection];
+/// These are woven into a finished history.
+const PREVIEWS: [Verb; 4] =
+    [Verb::PostLink, Verb::PostBareLink, Verb::AddPreview, Verb::EnablePreviews];
 
 /// A kind of action.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -97,7 +100,7 @@ impl Sort {
                     || MAIL.contains(&verb)
                     || OWN.contains(&verb)
                     || matches!(verb, Verb::Quote | Verb::ForwardCopy)
-                    || matches!(verb, Verb::PostLink | Verb::EnablePreviews) =>
+                    || PREVIEWS.contains(&verb) =>
             {
                 (0, false)
             }
@@ -195,8 +198,9 @@ fn draw_deeds(stage: Stage, seed: u64, focus: &[String]) -> Story {
     OWN.into_iter()
         .filter(|verb| has(*verb))
         .for_each(|verb| generator.add_own(verb, &mut actions));
-    if has(Verb::PostLink) || has(Verb::EnablePreviews) {
+    if PREVIEWS.into_iter().any(has) {
         add_previews(&mut actions, stage, &mut stream(seed, "previews", 0));
+        delay_previews(&mut actions, &mut stream(seed, "late previews", 0));
     }
     upgrade::add_finishes(&mut actions, stage, seed, focus);
     Story { stage, seed, actions }
@@ -215,6 +219,20 @@ fn add_previews(actions: &mut Vec<Action>, stage: Stage, rng: &mut Rng) {
     // The second person is an admin only if the history has made it one.
     for (who, among) in [(FOUNDERS[0].0, actions.len() / 4), (FOUNDERS[1].0, actions.len())] {
         actions.insert(rng.usize(..among), Action::Deed(who.into(), Deed::EnablePreviews));
+    }
+}
+
+/// Lets half of the previews follow their messages, after up to three other actions. A seed keeps the rest of its history.
+fn delay_previews(actions: &mut Vec<Action>, rng: &mut Rng) {
+    for position in (0..actions.len()).rev() {
+        if let Action::Deed(who, Deed::PostLink(place, new, has_picture)) =
+            actions[position].clone()
+            && rng.bool()
+        {
+            actions[position] = Action::Deed(who.clone(), Deed::PostBareLink(place, new));
+            let later = actions.len().min(position + rng.usize(1..=4));
+            actions.insert(later, Action::Deed(who, Deed::AddPreview(new, has_picture)));
+        }
     }
 }
 
@@ -400,6 +418,8 @@ impl Generator {
             Verb::SetTimedStatus => Deed::SetTimedStatus(new, on),
             Verb::PutInSection => Deed::PutInSection(room, new % 2),
             Verb::PostLink => Deed::PostLink(place, new, false),
+            Verb::PostBareLink => Deed::PostBareLink(place, new),
+            Verb::AddPreview => Deed::AddPreview(old?, false),
             Verb::EnablePreviews => Deed::EnablePreviews,
             Verb::SetTimer => {
                 Deed::SetTimer(if who == whom { conversation(who, who) } else { place }, new)

@@ -92,6 +92,8 @@ impl Player {
         let makes_sense = match action {
             // Nothing answers a timer's message, so the model could not tell when it has crossed a cut.
             Action::Deed(_, Deed::FireTimer(..)) if !self.situation.is_whole() => false,
+            // The page offers this only after the upgrade, and a site on trial drops such a card.
+            Action::Deed(_, Deed::AddPreview(..)) if !self.situation.upgrade.is_finished() => false,
             Action::Deed(who, deed) => self.situation.chat.allows(who, deed) != Verdict::Undefined,
             Action::Event(event) => self.permits(event),
             Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => false,
@@ -161,6 +163,10 @@ impl Player {
     fn with_reference(&mut self, who: &str, deed: &Deed, target: Value) -> Checked<Option<Value>> {
         if matches!(deed, Deed::ForwardCopy(..)) {
             return self.download(who, &target);
+        }
+        if let Deed::AddPreview(number, true) = deed {
+            let picture = self.upload(who, &picture_of(number))?;
+            return Ok(picture.map(|picture| json!({"seq": target["seq"], "picture": picture})));
         }
         if let Deed::PostLink(_, number, true) = deed {
             return self.upload(who, &picture_of(number));

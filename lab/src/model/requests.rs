@@ -44,13 +44,25 @@ fn quotation_of(target: &Value, text: &str) -> String {
     format!("\u{1}TAGS +roundtable/quote={reference};+roundtable/panel={panel}\u{1}{text}")
 }
 
-/// The `text` of the message `number`, with the preview of its link. `picture` is the number of an upload, or `Null`.
-fn with_preview(number: Number, picture: &Value, text: &str) -> String {
+/// The preview of the link in the message `number`. `picture` is the number of an upload, or `Null`.
+fn preview_of(number: Number, picture: &Value) -> Value {
     let mut preview = json!({"url": LINK, "title": format!("title m{number}")});
     if picture.is_u64() {
         preview["picture"] = picture.clone();
     }
-    format!("\u{1}TAGS +roundtable/preview={preview}\u{1}{text}")
+    preview
+}
+
+/// The `text` of that message, with its preview.
+fn with_preview(number: Number, picture: &Value, text: &str) -> String {
+    format!("\u{1}TAGS +roundtable/preview={}\u{1}{text}", preview_of(number, picture))
+}
+
+/// The content of the EDIT that adds the preview later. `target` has the `seq` of the message, and the `picture`.
+fn late_preview(chat: &Chat, number: Number, target: &Value) -> Value {
+    let (text, preview) =
+        (chat.messages[&number].text(number), preview_of(number, &target["picture"]));
+    json!({"index": target["seq"], "text": text, "link_preview": preview})
 }
 
 /// Adds the section into which `room` is put, unless it exists.
@@ -108,6 +120,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::Mention(_, new, _)
         | Deed::MentionGroup(_, new)
         | Deed::ForwardCopy(_, new, _)
+        | Deed::PostBareLink(_, new)
         | Deed::Upload(_, new) => ("CHAT", text(new).into()),
         Deed::Quote(_, new, _) => ("CHAT", quotation_of(target, &text(new)).into()),
         Deed::Reply(_, new) => {
@@ -127,6 +140,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         | Deed::SetTimedStatus(..)
         | Deed::PutInSection(..) => profile_of(deed),
         Deed::PostLink(_, new, _) => ("CHAT", with_preview(*new, target, &text(new)).into()),
+        Deed::AddPreview(number, _) => ("EDIT", late_preview(chat, *number, target)),
         Deed::EnablePreviews => ("TEAM", json!({"kind": "link_previews", "enabled": true})),
         Deed::SetTimer(place, number) => ("TIMER", new_timer(who, place, *number)),
         Deed::CancelTimer(it) => ("TIMER", json!({"kind": "cancel", "id": format!("t{it}")})),

@@ -226,6 +226,10 @@ impl fmt::Display for Deed {
             Self::SetTimedStatus(version, false) => write!(f, "sets v{version} as status for 1 ms"),
             Self::PutInSection(room, section) => write!(f, "puts {room} in the section v{section}"),
             Self::PostLink(place, new, _) => write!(f, "posts m{new} with a link in {place}"),
+            Self::PostBareLink(place, new) => {
+                write!(f, "posts m{new} with a link, and no preview, in {place}")
+            }
+            Self::AddPreview(old, _) => write!(f, "adds the preview to m{old}"),
             Self::EnablePreviews => write!(f, "turns on the previews of links"),
             Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
             Self::Join(room) => write!(f, "joins {room}"),

@@ -80,6 +80,11 @@ impl Upgrade {
         self.of_sites[&site]
     }
 
+    /// Whether all sites have finished.
+    pub(super) fn is_finished(&self) -> bool {
+        self.of_sites.values().all(|progress| *progress == Progress::Finished)
+    }
+
     /// Whether the servers must refuse `event` because of the upgrade. `None` if they may do either.
     pub(super) fn refuses(
         &self,

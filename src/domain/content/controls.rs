@@ -219,6 +219,9 @@ pub(crate) struct Revision {
     /// Whether it only removes the preview of a link. `text` is then the present text, which an older home site stores again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) remove_preview: bool,
+    /// The card of a link in the message, which is then the only change. `text` is as for `remove_preview`. Needs the rules of 0.9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_preview: Option<Box<super::link_preview::LinkPreview>>,
 }
 
 /// The use of a button or a menu.

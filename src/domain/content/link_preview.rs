@@ -4,6 +4,7 @@
 //!   the writer asks     LINK_PREVIEW {url}, scales the picture down, and uploads it as the file 33
 //!   the writer sends    ␁TAGS +roundtable/preview={"url":"https://a.example/","title":"A","picture":33}␁See https://a.example/
 //!   all readers get     See https://a.example/            and the card in an UPDATE
+//!   or, after sending   EDIT {index, text, link_preview}  the same UPDATE; the message does not count as edited
 //! ```
 //!
 //! The writer's client chooses the words of a card, as it chooses those of a Markdown link. So a reader is always shown the host of `url`.

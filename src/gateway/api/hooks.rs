@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::bot::Bot;
 use super::call::Call;
-use super::{Answer, ApiError, form, mentions};
+use super::{Answer, ApiError, form, mentions, slack_ids};
 use crate::domain::Token;
 use crate::domain::content::reach::Missed;
 use crate::domain::input::json::{self, BODY_VALUES_MAX};
@@ -84,7 +84,7 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     Ok(bot.missed_by(&text, &room))
 }
 
-/// The message in `body`, with the names of imported people and rooms. No server is asked while a body is parsed, so that may happen twice.
+/// The message in `body`, with the names for its ids. No server is asked while a body is parsed, so that may happen twice.
 fn text_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<String, ApiError> {
     let is_before_0_6 = bot.is_before_0_6();
     let parse = |imported| {
@@ -93,7 +93,7 @@ fn text_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<Strin
             .parse(&body, |body| text_of((body, content_type), &imported, is_before_0_6))
     };
     let (text, ids) = parse(Imported::new())?;
-    let imported = if ids.is_empty() { Imported::new() } else { bot.client.server.imported(ids) };
+    let imported = slack_ids::names_of(bot.client.server, ids);
     if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
 }
 

@@ -213,7 +213,13 @@ pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiE
     let (mut bot, Draft { text, panel, .. }) = draft_of(call)?;
     let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
     let whole = with_panel(&text, panel.as_deref());
-    let edit = Revision { index: number_of("id", id)?, text, panel, remove_preview: false };
+    let edit = Revision {
+        index: number_of("id", id)?,
+        text,
+        panel,
+        remove_preview: false,
+        link_preview: None,
+    };
     change.write(&mut bot, request.with_content(&edit), &whole, &edit.text)
 }
 

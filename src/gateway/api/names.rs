@@ -1,9 +1,10 @@
-//! The rooms and people in a path. An id counts first, and then a title or a display name.
+//! The rooms and people in a path. An id counts first, then a title or a display name, and then an id of Slack's API.
 
-use super::ApiError;
 use super::bot::{Bot, content_of};
+use super::{ApiError, slack_ids};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{Name, conversation, partner};
+use crate::gateway::slack_text::SlackId;
 
 impl Bot<'_, '_> {
     /// The room that `text` means, which may not exist yet.
@@ -33,7 +34,15 @@ impl Bot<'_, '_> {
         // The name may just have been given at another server.
         self.catch_up()?;
         let found: Resolved = content_of(&self.ask(Resolve::one(of, text, Prefer::Id))?)?;
-        found.only(text).map_err(|reason| ApiError::new("INVALID_NAME", reason))
+        let found = found.only(text).map_err(|reason| ApiError::new("INVALID_NAME", reason))?;
+        Ok(found.or_else(|| self.name_at_slack(of, text)))
+    }
+
+    /// The person or the room that has the id `text` in Slack's API.
+    fn name_at_slack(&self, of: Sought, text: &str) -> Option<String> {
+        let id = if of == Sought::Person { SlackId::User } else { SlackId::Destination };
+        let names = slack_ids::names_of(self.client.server, [id(text.into())].into());
+        names.into_values().find(|name| Name::is_valid(name))
     }
 }
 

@@ -183,11 +183,19 @@ pub(super) fn change(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let room = bot.room(room)?;
     // A member who is no moderator may set the topic, and nothing else.
     let is_only_topic = wanted.change == RoomChange::default();
+    let whole = wanted.change.clone();
     let Some(topic) = wanted.take_topic() else {
         return send(&change, &mut bot, &room, &wanted.change);
     };
     if !is_only_topic {
-        send(&change, &mut bot, &room, &wanted.change)?;
+        // The request takes several entries. A part that will be refused goes first, so that nothing else is stored.
+        bot.catch_up()?;
+        let present = bot.outline(&room)?;
+        if present.no_writing.is_some() && whole.archived != Some(false) {
+            set_topic(&change, &mut bot, &room, (topic.0.clone(), false))?;
+        }
+        let first = if present.only_describes { &whole } else { &wanted.change };
+        send(&change, &mut bot, &room, first)?;
     }
     set_topic(&change, &mut bot, &room, topic)?;
     Ok(Response::empty().into())

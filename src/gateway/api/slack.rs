@@ -16,6 +16,8 @@ mod clicks;
 mod envelopes;
 mod exactly;
 mod failure;
+mod file_list;
+mod file_view;
 mod files;
 mod groups;
 mod history;
@@ -48,7 +50,7 @@ use super::{Answer, json};
 /// What `auth.test` reports. A token has the rights of its account, whatever the scope.
 const SCOPES: &str = "app_mentions:read,channels:history,channels:manage,channels:read,chat:write,commands,connections:write,\
     files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write,mpim:history,mpim:read,mpim:write,\
-    pins:write,reactions:read,reactions:write,team:read,usergroups:read,users:read";
+    pins:read,pins:write,reactions:read,reactions:write,team:read,usergroups:read,users:read";
 /// The longest body of a request that has its token in the body, in bytes. Anybody can send such a request.
 const ANONYMOUS_BYTES_MAX: u64 = 64 * 1024;
 
@@ -86,6 +88,9 @@ fn handler_of(method: &str) -> Option<Handler> {
         "users.list" => users::list,
         "users.conversations" => channels::of_user,
         "usergroups.list" => groups::list,
+        "usergroups.users.list" => groups::members,
+        "conversations.rename" => channels::rename,
+        "conversations.archive" => channels::archive,
         "conversations.list" => channels::list,
         "conversations.create" => channels::create,
         "conversations.info" => channels::info,
@@ -107,6 +112,9 @@ fn handler_of(method: &str) -> Option<Handler> {
         "reactions.get" => chat::reactions,
         "pins.add" => |method| pins::set(method, false),
         "pins.remove" => |method| pins::set(method, true),
+        "pins.list" => pins::list,
+        "files.list" => file_list::list,
+        "files.delete" => files::delete,
         "files.info" => files::info,
         "files.getUploadURLExternal" => files::reserve,
         "files.completeUploadExternal" => files::share,

@@ -133,6 +133,7 @@ impl Denial {
             Self::KeyInUse => Cause::KeyInUse,
             Self::NoTimer => Cause::NoTimer,
             Self::RoomExists => Cause::RoomExists,
+            Self::TooManyRooms => Cause::TooManyRooms,
             _ => Cause::Other,
         }
     }

@@ -125,6 +125,16 @@ impl Server for ApiLink<'_> {
     }
 
     #[cfg(feature = "slack")]
+    fn title_of(&self, room: &str) -> (String, bool) {
+        self.shell
+            .step_in_turn(self.conn, |node, _| {
+                let rooms = &node.log_engine()?.storage.rooms;
+                Some((rooms.about(room).title.clone(), rooms.is_private(room)))
+            })
+            .unwrap_or_default()
+    }
+
+    #[cfg(feature = "slack")]
     fn message_with(&self, file: u64) -> Option<(String, u64)> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let (room, index) = node.log_engine()?.storage.files.file(file)?.message()?;

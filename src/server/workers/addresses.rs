@@ -4,6 +4,7 @@
 //! that are then connected to, so a name cannot pass the check and lead elsewhere. A proxy resolves names by itself, so it is used only for
 //! [`OF_BROWSERS`], whose addresses no member controls.
 
+use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::LazyLock;
 
@@ -37,22 +38,32 @@ pub(super) fn is_within(endpoint: &str, domains: &[&str]) -> bool {
     fronts.any(|front| front.is_empty() || front.ends_with('.'))
 }
 
-/// Whether `address` is on the public internet.
-pub(super) fn is_public(address: IpAddr) -> bool {
+/// The address that a connection to `address` reaches in the end.
+pub(super) fn untranslated(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         // Machines without IPv4 reach such an address through a translator (RFC 6052).
         IpAddr::V6(ip) if ip.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {
-            is_public(Ipv4Addr::from_bits(ip.to_bits() as u32).into())
+            Ipv4Addr::from_bits(ip.to_bits() as u32).into()
         }
-        ip => !SPECIAL.iter().any(|network| network.contains(&ip)),
+        ip => ip,
     }
 }
 
-/// Resolves a name to those of its addresses that a rule allows.
-#[derive(Debug)]
-pub(super) struct Allowed(pub(super) fn(IpAddr) -> bool);
+/// Whether `address` is on the public internet.
+pub(super) fn is_public(address: IpAddr) -> bool {
+    !SPECIAL.iter().any(|network| network.contains(&untranslated(address)))
+}
 
-impl Resolver for Allowed {
+/// Resolves a name to those of its addresses that a rule allows.
+pub(super) struct Allowed<Rule>(pub(super) Rule);
+
+impl<Rule> fmt::Debug for Allowed<Rule> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Allowed")
+    }
+}
+
+impl<Rule: Fn(IpAddr) -> bool + Send + Sync + 'static> Resolver for Allowed<Rule> {
     fn resolve(
         &self,
         uri: &Uri,
@@ -93,7 +104,8 @@ mod tests {
         let public = "1.2.3.4 172.32.0.1 100.128.0.1 223.255.255.255 2a00::1 ::ffff:1.2.3.4 64:ff9b::102:304";
         let others = "0.0.0.0 10.1.2.3 100.64.0.1 127.9.9.9 169.254.1.1 172.31.255.255 192.168.0.1 198.19.0.1 224.0.0.1 \
                       255.255.255.255 :: ::1 ::10.0.0.1 ::ffff:127.0.0.1 64:ff9b::a00:1 64:ff9b:1::1 2001::1 2002:a00:1:: \
-                      fd00::1 fe80::1 ff02::1";
+                      fd00::1 fe80::1 ff02::1 192.0.0.9 192.0.2.1 192.88.99.1 198.51.100.1 203.0.113.1 4000::1 \
+                      2001:db8::1 3fff::1";
         for (addresses, expected) in [(public, true), (others, false)] {
             for address in addresses.split(' ') {
                 assert_eq!(is_public(address.parse().unwrap()), expected, "{address}");

@@ -251,7 +251,7 @@ export class Composer {
       return;
     }
     if (edit) this.#saveEdit(text);
-    else if (this.hooks.say(text, { uploads: files, reference, preview: this.#link.preview })) this.#clear(room);
+    else if (this.hooks.say(text, { uploads: files, reference, preview: this.#link.preview ?? (this.#link.isSettled ? null : undefined) })) this.#clear(room);
     this.#changed();
   }
 

@@ -2,19 +2,16 @@
 //
 //   a pause in typing ──▶ LINK_PREVIEW ──▶ the words are shown ──▶ the pieces of the picture ──▶ scaled down, uploaded, shown
 //
-// A message takes whatever is shown when it is sent. Only the tab in which the user writes asks the server.
+// A message takes whatever is shown when it is sent. If the answer has not come by then, late_link.js adds the card. Only the tab in which the user writes asks the server.
 
-import { release, uploaded } from "../files/uploads.js";
-import { chatUrl } from "../model/chat_url.js";
+import { release } from "../files/uploads.js";
 import { draftOf, keepDraft } from "../model/drafts.js";
 import { home } from "../model/home.js";
-import { ask, chat } from "../model/state.js";
+import { ask } from "../model/state.js";
 import { t } from "../text/language.js";
-import { atomsOf } from "../text/markdown.js";
 import { element } from "../widgets/dom.js";
-import { split } from "./commands.js";
 import { linkCard } from "./link_card.js";
-import { linksIn } from "./linked.js";
+import { firstLink, uploadedPicture } from "./link_fetch.js";
 
 /**
  * @typedef {{url: string, preview?: import("./link_card.js").LinkPreview, thumbnail?: string, uploadedAt?: number}} StoredLink
@@ -22,39 +19,8 @@ import { linksIn } from "./linked.js";
  */
 
 const PAUSE_MS = 600;
-const THUMBNAIL_PIXELS = 400;
 // An upload waits a day for its message. So an older draft gets its card anew.
 const UPLOAD_LASTS_MS = 12 * 60 * 60 * 1000;
-
-/** The first link to another site, as `line` has it. Links in code do not count. @param {string} line @returns {string | undefined} */
-function firstLink(line) {
-  if (!/https?:\/\/|www\./i.test(line) || ![undefined, "me", "msg"].includes(split(line).word)) return undefined;
-  const ownHosts = [location.host, new URL(chatUrl()).host, ...(chat.session?.servers.addresses ?? [])];
-  /** @type {(url: URL | undefined) => boolean} */
-  const isOfOtherSite = (url) => url?.hostname.includes(".") === true && !ownHosts.includes(url.host) && linksIn(url.href).length === 0;
-  const atom = atomsOf(line).find(({ url }) => isOfOtherSite(url));
-  return atom && (atom.label ? line.slice(atom.inner.to + "](".length, atom.to - 1) : line.slice(atom.from, atom.to));
-}
-
-/** The picture that the server has fetched for `url`, scaled down. @param {string} url @param {number} pieces @returns {Promise<HTMLCanvasElement>} */
-async function pictureOf(url, pieces) {
-  const parts = [];
-  for (let piece = 0; piece < pieces; piece += 1) {
-    const answer = await ask("LINK_PREVIEW", { url, piece });
-    if (!answer.piece) throw new Error("the server no longer has the picture");
-    parts.push(Uint8Array.from(atob(answer.piece), (character) => character.charCodeAt(0)));
-  }
-  const bitmap = await createImageBitmap(new Blob(parts));
-  const scale = Math.min(1, THUMBNAIL_PIXELS / Math.max(bitmap.width, bitmap.height));
-  const [width, height] = [bitmap.width, bitmap.height].map((length) => Math.ceil(length * scale));
-  const canvas = element("canvas", { width, height });
-  // JPEG has no transparency, and most logos are made for a white page.
-  const pen = Object.assign(/** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d")), { fillStyle: "white", imageSmoothingQuality: "high" });
-  pen.fillRect(0, 0, width, height);
-  pen.drawImage(bitmap, 0, 0, width, height);
-  bitmap.close();
-  return canvas;
-}
 
 export class DraftLink {
   node = element("div", { className: "linking", role: "group", hidden: true, aria: { label: t("Preview of the link") } });
@@ -102,6 +68,11 @@ export class DraftLink {
     this.node.replaceChildren(this.preview ? linkCard(this.preview, { remove, thumbnail: link?.thumbnail }) : "");
   }
 
+  /** Whether the link of the open draft has its card, is known to have none, or the user has removed the card. */
+  get isSettled() {
+    return draftOf(this.#user, this.#draft).link !== undefined;
+  }
+
   /** A message has taken the card of `draft`. @param {string} draft */
   clear(draft) {
     this.#keep(this.#user, draft, undefined);
@@ -141,11 +112,9 @@ export class DraftLink {
     if (link || firstLink(text) !== url) return;
     this.#keep(user, draft, { url, preview });
     if (!pieces) return;
-    const canvas = await pictureOf(url, pieces);
-    const blob = await new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", 0.85));
-    const picture = await uploaded("link-preview", blob);
+    const { picture, thumbnail } = await uploadedPicture(url, pieces);
     const isWanted = JSON.stringify(draftOf(user, draft).link?.preview) === JSON.stringify(preview);
-    if (isWanted) this.#keep(user, draft, { url, preview: { ...preview, picture }, thumbnail: canvas.toDataURL("image/jpeg", 0.85), uploadedAt: Date.now() });
+    if (isWanted) this.#keep(user, draft, { url, preview: { ...preview, picture }, thumbnail, uploadedAt: Date.now() });
     else release(picture);
   }
 }

@@ -27,6 +27,8 @@ export function linkCard({ url, title, description, picture }, { remove, thumbna
     if (thumbnail) image.src = thumbnail;
     else loadInto(image, picture, () => image.remove());
   }
+  // The title of a link to a picture is the name of its file.
+  const isPicture = picture && !description && target?.pathname.endsWith(new URL(`./${title}`, "https://a.example/").pathname);
   const button = remove ? element("button", { type: "button", name: "unpreview", title: t("Remove the preview"), aria: { label: t("Remove the preview") }, onclick: remove }, "×") : "";
-  return element("div", { className: "link-card", dir: language.isRightToLeft ? "rtl" : "ltr", hidden: !target }, anchor, button);
+  return element("div", { className: isPicture ? "link-card of-picture" : "link-card", dir: language.isRightToLeft ? "rtl" : "ltr", hidden: !target }, anchor, button);
 }

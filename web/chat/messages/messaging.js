@@ -8,6 +8,7 @@ import { home } from "../model/home.js";
 import { actionOf, commentOf, reply, rootOf, withFiles, withPreview, withQuote, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
+import { awaitLink, followEdit } from "./late_link.js";
 import { warnOfMissed } from "./missed.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
@@ -19,8 +20,9 @@ import { t } from "../text/language.js";
 
 /**
  * @param {string} room @param {string} text
- * @param {{root?: number, isInRoom?: boolean, uploads?: import("../files/uploads.js").Upload[], reference?: string, preview?: import("./link_card.js").LinkPreview}} [parts]
+ * @param {{root?: number, isInRoom?: boolean, uploads?: import("../files/uploads.js").Upload[], reference?: string, preview?: import("./link_card.js").LinkPreview | null}} [parts]
  * The root of its thread, whether that reply also goes to the room, its files, its quotation, and the card of its link.
+ * That is null if the message is to have no card. If it is absent, the card is added later.
  * @returns {boolean} whether it was accepted
  */
 export function send(room, text, { root, isInRoom, uploads = [], reference, preview } = {}) {
@@ -34,6 +36,7 @@ export function send(room, text, { root, isInRoom, uploads = [], reference, prev
     if (session !== chat.session) return;
     const said = withQuote(reference, uploads.length > 0 ? withFiles(uploads.map(({ note }) => note), words) : words);
     const whole = root ? reply(root, withPreview(preview, said), isInRoom) : withPreview(preview, said);
+    if (preview === undefined) awaitLink(room, wordsOf(words));
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
     warnOfMissed(room, wordsOf(words));
@@ -62,9 +65,11 @@ function removePreview(room, { seq, text }) {
 
 function edit(composer, room, message, text = commentOf(message.text)) {
   composer.edit(text, async (typed) => {
-    if (typed === wordsOf(message.text ?? "")) return;
+    const before = wordsOf(message.text ?? "");
+    if (typed === before) return;
     try {
       await ask("EDIT", { index: message.seq, text: await withEmoji(typed) }, room);
+      followEdit(room, message, before, typed);
       warnOfMissed(room, typed);
     } catch ({ reason }) {
       // The new text must not be lost.

@@ -33,13 +33,13 @@
 
 /** @typedef {{[Type in keyof News]: (details: News[Type]) => unknown}} Listeners */
 
-/** @type {Listeners[]} */
+/** @type {Partial<Listeners>[]} */
 const subscribers = [];
 
-/** @param {Listeners} listeners */
+/** @param {Partial<Listeners>} listeners */
 export const subscribe = (listeners) => void subscribers.push(listeners);
 
 /** Calls the listeners at once. @template {keyof News} Type @param {Type} type @param {News[Type]} details */
 export function publish(type, details) {
-  for (const listeners of subscribers) listeners[type](details);
+  for (const listeners of subscribers) listeners[type]?.(details);
 }

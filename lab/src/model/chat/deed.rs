@@ -21,6 +21,10 @@ pub(crate) enum Deed {
     ForwardCopy(Place, Number, Number),
     /// A message with a link and its preview, and whether the preview has a picture.
     PostLink(Place, Number, bool),
+    /// A message with a link, sent before its preview was there.
+    PostBareLink(Place, Number),
+    /// Adds the preview to such a message. The `bool` is as for `PostLink`.
+    AddPreview(Number, bool),
     EnablePreviews,
     /// The root, and the new message.
     Reply(Number, Number),
@@ -77,6 +81,7 @@ impl Deed {
             Reply(it, _) | Edit(it, _) | Delete(it) | React(it, _) | Pin(it, _) | Save(it, _) => {
                 Some(*it)
             }
+            Self::AddPreview(linked, _) => Some(*linked),
             Self::Quote(.., quoted) | Self::ForwardCopy(.., quoted) => Some(*quoted),
             _ => None,
         }
@@ -94,6 +99,7 @@ impl Deed {
             | Self::Quote(_, it, _)
             | Self::ForwardCopy(_, it, _)
             | Self::PostLink(_, it, _)
+            | Self::PostBareLink(_, it)
             | Self::FireTimer(_, it)
             | Self::MentionGroup(_, it) => Some(*it),
             _ => None,
@@ -128,6 +134,7 @@ impl Deed {
             | Self::Quote(it, ..)
             | Self::ForwardCopy(it, ..)
             | Self::PostLink(it, ..)
+            | Self::PostBareLink(it, _)
             | Self::PutInSection(it, _)
             | Self::MarkRead(it)
             | Self::SetTimer(it, _)

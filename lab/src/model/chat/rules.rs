@@ -65,6 +65,9 @@ impl Chat {
             Deed::ForwardCopy(.., old) => self.messages.get(old).is_some_and(|original| {
                 original.file.is_some() && self.is_told(who, &original.place)
             }),
+            Deed::AddPreview(old, _) => {
+                self.messages.get(old).is_some_and(|linked| linked.preview == Some(false))
+            }
             Deed::SetGroup(members) => members.iter().all(|it| exists(it)),
             Deed::Uninvite(room, _) => self.is_private(room),
             Deed::Promote(room, whom, _) => self.member(whom, room).is_some(),
@@ -98,6 +101,10 @@ impl Chat {
             Deed::Save(_, false) => verdict(self.role(who).is_some(), reads),
             Deed::Delete(_) => verdict(reads && is_own || self.moderates(who, place), writes),
             Deed::Edit(..) => verdict(writes && is_own, is_plain),
+            Deed::AddPreview(..) => verdict(
+                writes && is_own && self.previews.contains(&self.people[who].home),
+                is_plain,
+            ),
             // A title may be refused, but it never leads to another room.
             Deed::PostByTitle(..) => verdict(writes, false),
             _ => verdict(writes && !is_stranger, is_plain),
@@ -212,7 +219,11 @@ impl Chat {
                 Deed::ForwardCopy(.., old) => self.messages[old].file,
                 _ => None,
             },
-            preview: matches!(deed, Deed::PostLink(..)).then_some(has_previews),
+            preview: match deed {
+                Deed::PostLink(..) => Some(has_previews),
+                Deed::PostBareLink(..) => Some(false),
+                _ => None,
+            },
             ..Message::default()
         }
     }
@@ -239,6 +250,9 @@ impl Chat {
         let Some(message) = deed.target().and_then(|it| self.messages.get_mut(&it)) else { return };
         match deed {
             Deed::Edit(_, version) => message.version = *version,
+            Deed::AddPreview(number, has_picture) => {
+                (message.preview, message.file) = (Some(true), has_picture.then_some(*number));
+            }
             Deed::React(_, true) => _ = message.reactions.insert(who.into()),
             Deed::React(_, false) => _ = message.reactions.remove(who),
             Deed::Pin(_, on) => message.is_pinned = *on,

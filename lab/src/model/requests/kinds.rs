@@ -28,9 +28,9 @@ enum Cover {
 
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
-    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::PostLink, V::MentionGroup])),
+    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::PostLink, V::PostBareLink, V::MentionGroup])),
     (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
-    (&[K::Edit], Deeds(&[V::Edit])),
+    (&[K::Edit], Deeds(&[V::Edit, V::AddPreview])),
     (&[K::Delete], Deeds(&[V::Delete])),
     (&[K::React], Deeds(&[V::React])),
     (&[K::Pin], Deeds(&[V::Pin])),

@@ -1,4 +1,4 @@
-//! The methods that list, describe, create and open conversations, and `conversations.setTopic`.
+//! The methods that list, describe, create, open, rename and archive conversations, and `conversations.setTopic`.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,9 @@ use super::mrkdwn::escaped;
 use crate::domain::content::membership::{Listing, RoomChange};
 use crate::domain::content::{ListedRoom, RoomList, Topic, TopicChange};
 use crate::domain::ids::{conversation, partner, partners};
+use crate::domain::letters::is_letter;
 use crate::domain::{Cause, Kind, Message};
+use crate::gateway::api::ApiError;
 use crate::gateway::api::bot::content_of;
 use crate::gateway::slack_text::with_names;
 
@@ -19,6 +21,9 @@ use crate::gateway::slack_text::with_names;
 pub(super) const LOBBY: &str = "lobby";
 /// The most partners of a conversation. With the bot, a group has 50 members.
 const PARTNERS_MAX: usize = 49;
+/// The most characters of a channel's name at Slack.
+const NAME_CHARS_MAX: usize = 80;
+const TYPES: [&str; 4] = ["public_channel", "private_channel", "mpim", "im"];
 
 /// One of the `types` of `conversations.list`.
 fn type_of(room: &ListedRoom) -> &'static str {
@@ -34,15 +39,24 @@ fn is_archived(room: &ListedRoom) -> bool {
     room.writers.as_deref() == Some("nobody")
 }
 
+/// Refuses a `room` in which the bot may not write.
+pub(super) fn must_take_messages(room: &ListedRoom) -> Outcome<()> {
+    let word = if is_archived(room) { "is_archived" } else { "restricted_action" };
+    room.no_writing.as_ref().map_or(Ok(()), |reason| Err(Failure::new(word, reason)))
+}
+
+/// People know a room by its title, and a name at Slack has neither spaces nor capitals.
+pub(super) fn name_of(room_id: &str, title: &str) -> String {
+    if title.is_empty() { room_id } else { title }.to_lowercase().replace(' ', "-")
+}
+
 fn view(ids: &Ids, room: &ListedRoom, topic: &Topic) -> Value {
     let id = ids.channel(&room.room_id);
     if let Some(other) = partner(&room.room_id, &ids.own) {
         return json!({ "id": id, "is_im": true, "is_archived": false, "is_org_shared": false, "created": 0, "user": ids.user(other) });
     }
     let setter = if topic.by.is_empty() { String::new() } else { ids.user(&topic.by) };
-    // People know a room by its title, and a name at Slack has neither spaces nor capitals.
-    let title = if room.title.is_empty() { &room.room_id } else { &room.title };
-    let name = title.to_lowercase().replace(' ', "-");
+    let name = name_of(&room.room_id, &room.title);
     json!({
         "id": id,
         "name": name,
@@ -98,8 +112,12 @@ impl Method<'_, '_> {
 
 pub(super) fn info(method: &mut Method) -> Outcome<Value> {
     let room = method.room("channel")?;
-    let about = method.bot.outline(&room)?;
-    let topic = if partners(&room).is_none() { method.bot.room_status(&room)?.topic } else { None };
+    describe(method, &room)
+}
+
+fn describe(method: &mut Method, room: &str) -> Outcome<Value> {
+    let about = method.bot.outline(room)?;
+    let topic = if partners(room).is_none() { method.bot.room_status(room)?.topic } else { None };
     Ok(json!({ "channel": view(&method.ids, &about, &topic.unwrap_or_default()) }))
 }
 
@@ -119,13 +137,74 @@ pub(super) fn create(method: &mut Method) -> Outcome<Value> {
     // This server chooses the id, so it must know the rooms that were just made at another one.
     method.bot.catch_up()?;
     let made = method.bot.ask(Message::of(Kind::Room, "").with_content(&change));
-    let made = made.map_err(|error| match error.code() {
-        _ if error.cause() == Cause::RoomExists => Failure::new("name_taken", error.reason()),
-        "INVALID_FIELD" => Failure::new("invalid_name", error.reason()),
-        _ => error.into(),
-    })?;
-    let room = method.bot.outline(&made.room_id)?;
+    let room = method.bot.outline(&made.map_err(failure_of_title)?.room_id)?;
     Ok(json!({ "channel": view(&method.ids, &room, &Topic::default()) }))
+}
+
+fn failure_of_title(error: ApiError) -> Failure {
+    let word = match (error.cause(), error.code()) {
+        (Cause::RoomExists, _) => "name_taken",
+        // Waiting does not lower a count.
+        (Cause::TooManyRooms, _) => "restricted_action",
+        (_, "INVALID_FIELD") => "invalid_name",
+        _ => return error.into(),
+    };
+    Failure::new(word, error.reason())
+}
+
+/// Refuses a `name` that no channel at Slack can have. `conversations.create` takes any title, as in each release.
+fn check_name(name: &str) -> Outcome<()> {
+    let is_allowed = |c: char| (is_letter(c) || c.is_numeric()) && !c.is_uppercase();
+    let word = if name.chars().count() > NAME_CHARS_MAX {
+        "invalid_name_maxlength"
+    } else if !name.chars().all(|c| is_allowed(c) || "-_".contains(c)) {
+        "invalid_name_specials"
+    } else if !name.contains(is_allowed) {
+        "invalid_name_punctuation"
+    } else {
+        return Ok(());
+    };
+    let reason = format!("a name has up to {NAME_CHARS_MAX} small letters, digits, - and _");
+    Err(Failure::new(word, reason))
+}
+
+/// The room in the argument `channel`, for a method that changes the room. `if_archived` is the error for an archived room.
+fn to_change(method: &mut Method, if_archived: &'static str) -> Outcome<ListedRoom> {
+    method.bot.catch_up()?;
+    let room = method.channel()?;
+    let (word, reason) = match () {
+        () if room.group => ("method_not_supported_for_channel_type", "this is a conversation"),
+        () if is_archived(&room) => (if_archived, "the room is archived"),
+        () if !room.followed => ("not_in_channel", "join the room first"),
+        () => return Ok(room),
+    };
+    Err(Failure::new(word, reason))
+}
+
+pub(super) fn rename(method: &mut Method) -> Outcome<Value> {
+    let missing = || Failure::new("invalid_name_required", "the argument name is missing");
+    let title = method.args.text("name").ok_or_else(missing)?;
+    check_name(&title)?;
+    let room = to_change(method, "is_archived")?.room_id;
+    let change = RoomChange { title: Some(title), ..RoomChange::default() };
+    let request = Message::of(Kind::Room, "").in_room(&room).with_content(&change);
+    method.bot.ask(request).map_err(|error| match error.code() {
+        "NOT_ALLOWED" if error.cause() != Cause::RoomExists => {
+            Failure::new("not_authorized", error.reason())
+        }
+        _ => failure_of_title(error),
+    })?;
+    describe(method, &room)
+}
+
+pub(super) fn archive(method: &mut Method) -> Outcome<Value> {
+    let room = to_change(method, "already_archived")?;
+    if room.default {
+        return Err(Failure::new("cant_archive_general", "each new account joins this room"));
+    }
+    let change = RoomChange { archived: Some(true), ..RoomChange::default() };
+    method.bot.ask(Message::of(Kind::Room, "").in_room(room.room_id).with_content(&change))?;
+    Ok(json!({}))
 }
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
@@ -147,6 +226,10 @@ fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value
     let (limit, mut types) = (method.args.limit(100)?, method.args.words("types"));
     if types.is_empty() {
         types.push("public_channel".into());
+    }
+    // Released programs get a list, where Slack has an error.
+    if types.iter().any(|wanted| !TYPES.contains(&wanted.as_str())) {
+        method.warnings.insert("invalid_types".into());
     }
     let skips_archived = method.args.flag("exclude_archived") == Some(true);
     let is_wanted = |room: &ListedRoom| {

@@ -6,7 +6,7 @@ use super::Method;
 use super::arguments::object;
 use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
-use super::ids::ts;
+use super::ids::{moment_of, ts};
 use crate::domain::content::bots::{Invocation, Moment, Trigger};
 use crate::domain::content::controls::{Revision, with_panel};
 use crate::domain::content::{React, Update};
@@ -55,6 +55,15 @@ impl Method<'_, '_> {
         let room = self.room("channel")?;
         let index = self.locate(&room, field, "message_not_found")?;
         Ok((room, index))
+    }
+
+    /// The same for `timestamp`, with the errors of Slack's methods for reactions and pins.
+    pub(super) fn item(&mut self) -> Outcome<(String, Index)> {
+        match self.args.text("timestamp").as_deref().map(moment_of) {
+            None => Err(Failure::new("no_item_specified", "name a channel and a timestamp")),
+            Some(None) => Err(Failure::new("bad_timestamp", "use the ts of a message")),
+            Some(Some(_)) => self.target("timestamp"),
+        }
     }
 
     /// Posts `message` and `files`, in the thread of `thread_ts` if there is that argument. A mistyped channel makes no room.
@@ -169,6 +178,7 @@ pub(super) fn replace(method: &mut Method, room: &str, index: Index) -> Outcome<
         text,
         panel,
         remove_preview: false,
+        link_preview: None,
     });
     method.bot.ask(request).map_err(Failure::naming("INVALID_FIELD", "msg_too_long"))?;
     Ok(())
@@ -194,8 +204,16 @@ pub(super) fn remove(method: &mut Method, room: &str, index: Index) -> Outcome<(
 
 /// `reactions.get`.
 pub(super) fn reactions(method: &mut Method) -> Outcome<Value> {
+    if let Some(id) = method.args.text("file").filter(|_| method.args.text("timestamp").is_none()) {
+        let (shared, msg, details) = method.shared_file(&id)?;
+        let mut file = method.ids.file(&shared, &msg, &details);
+        if let Some(reactions) = method.ids.message(&msg, &details).get("reactions") {
+            file["reactions"] = reactions.clone();
+        }
+        return Ok(json!({ "type": "file", "file": file }));
+    }
     method.bot.catch_up()?;
-    let (room, index) = method.target("timestamp")?;
+    let (room, index) = method.item()?;
     let (msg, details) = method.read(&room, index)?;
     let mut message = method.ids.message(&msg, &details);
     message["permalink"] = method.ids.permalink(&msg).into();
@@ -210,7 +228,7 @@ pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {
         .and_then(as_reaction)
         .or_else(|| as_reaction(&format!(":{name}:")))
         .ok_or_else(unknown)?;
-    let (room, index) = method.target("timestamp")?;
+    let (room, index) = method.item()?;
     let reactions = method.read(&room, index)?.1.reactions;
     let has_reacted =
         reactions.iter().any(|given| given.emoji == emoji && given.by.contains(&method.ids.own));

@@ -1,13 +1,13 @@
-//! The three steps of an upload: reserve the file, send its bytes, and share it. Also `files.info`, and the uploaded pictures of blocks.
+//! The three steps of an upload: reserve the file, send its bytes, and share it. Also `files.info`, `files.delete`, and the uploaded pictures of blocks.
 
 use std::io::{self, Read};
 
 use serde_json::{Value, json};
 
-use super::Method;
 use super::exactly::Exactly;
 use super::failure::{Failure, Outcome};
-use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
+use super::{Method, channels, chat};
+use crate::domain::content::{FileNumber, FilePath, SharedFile, Update, Upload};
 use crate::domain::ids::conversation;
 use crate::domain::{Index, Kind, Message};
 use crate::gateway::api::Answer;
@@ -90,13 +90,14 @@ impl Method<'_, '_> {
         }
         let readable = names.iter().map(|name| {
             let room = self.room_named(name)?;
-            Ok(self.bot.outline(&room).map(|_| room)?)
+            // No room gets the files unless all take them.
+            channels::must_take_messages(&self.bot.outline(&room)?).map(|()| room)
         });
         readable.collect()
     }
 
     /// The file with this id or `url_private`, and its message, if the bot may read that.
-    fn shared_file(&mut self, name: &str) -> Outcome<(SharedFile, Message)> {
+    pub(super) fn shared_file(&mut self, name: &str) -> Outcome<(SharedFile, Message, Update)> {
         let unknown =
             || Failure::new("file_not_found", "no message that the bot may read has this file");
         let digits = name.strip_prefix('F').or_else(|| Some(name.split_once("/api/v1/files/")?.1));
@@ -107,13 +108,14 @@ impl Method<'_, '_> {
             "message_not_found" | "restricted_action" => unknown(),
             _ => failure,
         })?;
-        Ok((details.files.into_iter().find(|file| file.file == number).ok_or_else(unknown)?, msg))
+        let file = details.files.iter().find(|file| file.file == number).ok_or_else(unknown)?;
+        Ok((file.clone(), msg, details))
     }
 
     /// Copies of the uploaded pictures that the blocks of `message` show, for its readers. The warning stays unless all are copied.
     pub(super) fn copy_pictures(&mut self, message: &BotMessage) -> Vec<Index> {
         let copy = |name: &String| {
-            let (file, _) = self.shared_file(name).ok()?;
+            let (file, ..) = self.shared_file(name).ok()?;
             self.copy_of(&file).ok()
         };
         let copies: Vec<_> = message.pictures.iter().take(FILES_MAX).filter_map(copy).collect();
@@ -140,10 +142,24 @@ impl Method<'_, '_> {
 }
 
 pub(super) fn info(method: &mut Method) -> Outcome<Value> {
-    let (file, msg) = method.shared_file(&method.args.required("file")?)?;
+    let (file, msg, details) = method.shared_file(&method.args.required("file")?)?;
     Ok(
-        json!({ "file": method.ids.file(&file, &msg), "comments": [], "response_metadata": { "next_cursor": "" } }),
+        json!({ "file": method.ids.file(&file, &msg, &details), "comments": [], "response_metadata": { "next_cursor": "" } }),
     )
+}
+
+/// A file exists only in its message, so that message is deleted too.
+pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
+    let (_, msg, details) = method.shared_file(&method.args.required("file")?)?;
+    let refusal = |reason: &str| Failure::new("cant_delete_file", reason);
+    if details.files.len() > 1 {
+        return Err(refusal("its message has other files; chat.delete deletes them all"));
+    }
+    chat::remove(method, &msg.room_id, msg.seq.unwrap_or_default()).map_err(|failure| {
+        if failure.word == "cant_delete_message" { refusal(&failure.reason) } else { failure }
+    })?;
+    method.warnings.insert("message_deleted".into());
+    Ok(json!({}))
 }
 
 pub(super) fn share(method: &mut Method) -> Outcome<Value> {
@@ -184,6 +200,6 @@ pub(super) fn share(method: &mut Method) -> Outcome<Value> {
         method.warnings.insert("ignored_title".into());
     }
     Ok(
-        json!({ "files": details.files.iter().map(|file| method.ids.file(file, &msg)).collect::<Vec<_>>() }),
+        json!({ "files": details.files.iter().map(|file| method.ids.file(file, &msg, &details)).collect::<Vec<_>>() }),
     )
 }

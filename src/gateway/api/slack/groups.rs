@@ -1,18 +1,29 @@
-//! `usergroups.list`: the team's named groups.
+//! `usergroups.list` and `usergroups.users.list`: the team's named groups.
 
 use serde_json::{Value, json};
 
 use super::Method;
-use super::failure::Outcome;
-use super::ids::{TEAM, id_of};
+use super::failure::{Failure, Outcome};
+use super::ids::{TEAM, id_of, name_in};
 use crate::domain::content::home::{HomeAnswer, HomeRequest};
 use crate::domain::{Kind, Message};
 use crate::gateway::api::bot::content_of;
 
-pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+fn home(method: &mut Method) -> Outcome<HomeAnswer> {
     method.bot.catch_up()?;
     let request = Message::of(Kind::Home, "").with_content(&HomeRequest::default());
-    let home: HomeAnswer = content_of(&method.bot.ask(request)?)?;
+    Ok(content_of(&method.bot.ask(request)?)?)
+}
+
+pub(super) fn members(method: &mut Method) -> Outcome<Value> {
+    let (name, home) = (name_in(&method.args.required("usergroup")?, 'S'), home(method)?);
+    let members = name.and_then(|name| home.groups.get(&name));
+    let members = members.ok_or_else(|| Failure::new("no_such_subteam", "no group has this id"))?;
+    Ok(json!({ "users": members.iter().map(|member| method.ids.user(member)).collect::<Vec<_>>() }))
+}
+
+pub(super) fn list(method: &mut Method) -> Outcome<Value> {
+    let home = home(method)?;
     let has_users = method.args.flag("include_users") == Some(true);
     let groups = home.groups.iter().map(|(name, members)| {
         let mut group = json!({

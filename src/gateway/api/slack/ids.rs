@@ -1,54 +1,20 @@
 //! Slack's ids and timestamps. They follow from names and times, so nothing is stored for them.
 //!
-//! ```text
-//!   user mika       URT0MIKAZ0         bot deploy-2     BRT0DEPLOYZ12       Z escapes `z`, `-` and `_`, and Z0 fills a short id
-//!   room ops        CRT0OPSZ0          ts               1795236122.952001   the second message of its room in that millisecond
-//! ```
-//!
-//! A person or a room that was imported from Slack keeps its former id.
+//! The ts `1795236122.952001` is the second message of its room in that millisecond. [`slack_ids`](crate::gateway::api::slack_ids) has the form of ids.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::domain::content::bots::Moment;
-use crate::domain::ids::{Name, Named, conversation, partner};
+use crate::domain::ids::{Named, conversation, partner};
 use crate::gateway::api::Server;
+use crate::gateway::api::slack_ids::names_of;
+pub(super) use crate::gateway::api::slack_ids::{id_of, name_in};
 use crate::gateway::slack_text::{Imported, SlackId};
 
 pub(super) const TEAM: &str = "TROUNDTABLE";
-/// Follows the first letter of each id that is made from a name.
-const MARK: &str = "RT0";
-/// Slack's ids have at least this many characters.
-const ID_BYTES_LEAST: usize = 9;
 /// The most ids that a socket remembers.
 const KNOWN_MAX: usize = 2000;
-
-pub(super) fn id_of(initial: char, name: &str) -> String {
-    let escaped = name.replace('z', "zz").replace('-', "z1").replace('_', "z2");
-    let mut id = format!("{initial}{MARK}{}", escaped.to_ascii_uppercase());
-    while id.len() < ID_BYTES_LEAST {
-        id += "Z0";
-    }
-    id
-}
-
-/// The name of which [`id_of`] has made `id`.
-pub(super) fn name_in(id: &str, initial: char) -> Option<String> {
-    let (mut name, mut rest) =
-        (String::new(), id.strip_prefix(initial)?.strip_prefix(MARK)?.chars());
-    while let Some(letter) = rest.next() {
-        name.extend(match letter {
-            'Z' => match rest.next()? {
-                'Z' => Some('z'),
-                '1' => Some('-'),
-                '2' => Some('_'),
-                _ => None,
-            },
-            letter => Some(letter.to_ascii_lowercase()),
-        });
-    }
-    (Name::is_valid(&name) && id_of(initial, &name) == id).then_some(name)
-}
 
 /// A time stands still if a leader's clock is behind. So a room can have more than 1,000 messages in a millisecond, which get more digits.
 pub(super) fn ts(Moment(ms, rank): Moment) -> String {
@@ -76,7 +42,7 @@ pub(super) fn moment_of(ts: &str) -> Option<Moment> {
 
 /// Translates ids for one bot.
 pub(super) struct Ids<'a> {
-    server: &'a dyn Server,
+    pub(super) server: &'a dyn Server,
     /// The bot's user name.
     pub(super) own: String,
     /// The address of the chat, without a slash at its end.
@@ -117,17 +83,7 @@ impl<'a> Ids<'a> {
 
     /// The names for those of `ids` that mean something.
     pub(super) fn names(&self, ids: BTreeSet<SlackId>) -> Imported {
-        let own_name = |id: &SlackId| match id {
-            SlackId::User(id) => name_in(id, 'U'),
-            SlackId::Group(id) => name_in(id, 'S'),
-            SlackId::Room(id) | SlackId::Destination(id) => name_in(id, 'C'),
-        };
-        let mut names: Imported =
-            ids.iter().filter_map(|id| Some((id.clone(), own_name(id)?))).collect();
-        if names.len() < ids.len() {
-            names.extend(self.server.imported(ids));
-        }
-        names
+        names_of(self.server, ids)
     }
 
     pub(super) fn user_of(&self, id: &str) -> Option<String> {
@@ -149,18 +105,6 @@ impl<'a> Ids<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_id_has_slacks_form_and_one_name() {
-        assert_eq!([id_of('U', "mika"), id_of('B', "deploy-2")], ["URT0MIKAZ0", "BRT0DEPLOYZ12"]);
-        for name in ["a", "z", "z0", "zz-_z1", "on-call_2"] {
-            assert_eq!(name_in(&id_of('U', name), 'U').as_deref(), Some(name));
-        }
-        for wrong in ["", "URT0", "URT0MIKA", "URT0MIKAZ", "URT0MIKAZ3", "CRT0MIKAZ0", "U024BE7LH"]
-        {
-            assert_eq!(name_in(wrong, 'U'), None, "{wrong}");
-        }
-    }
 
     #[test]
     fn timestamps_sort_like_their_moments() {

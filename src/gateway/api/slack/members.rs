@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::{Method, channels, users};
-use crate::domain::content::Follow;
 use crate::domain::content::membership::RoomChange;
+use crate::domain::content::{Follow, Person};
 use crate::domain::ids::partners;
 use crate::domain::{Kind, Message};
 
@@ -21,10 +21,23 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     Ok(json!({ "members": members, "response_metadata": { "next_cursor": "" } }))
 }
 
-/// Invites those of the `users` who are no members yet. An unknown user fails the whole request.
+fn invitees(method: &mut Method) -> Outcome<Vec<Person>> {
+    let all = method.people("users");
+    let is_unknown = |failure: &Failure| failure.word == "user_not_found";
+    if method.args.flag("force") != Some(true) || !all.as_ref().is_err_and(is_unknown) {
+        return all;
+    }
+    let each = method.args.words("users").into_iter().map(|id| method.person(&id));
+    let known: Vec<_> =
+        each.filter(|person| !person.as_ref().is_err_and(is_unknown)).collect::<Outcome<_>>()?;
+    method.warnings.insert("user_not_found".into());
+    if known.is_empty() { all } else { Ok(known) }
+}
+
+/// Invites those of the `users` who are no members yet. An unknown user fails the whole request, unless that has `force`.
 pub(super) fn invite(method: &mut Method) -> Outcome<Value> {
     method.bot.catch_up()?;
-    let (room, mut people) = (method.channel()?, method.people("users")?);
+    let (room, mut people) = (method.channel()?, invitees(method)?);
     if people.is_empty() {
         return Err(Failure::new("no_user", "the argument users is missing"));
     }

@@ -6,8 +6,8 @@ use super::arguments::{Arguments, object};
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, ts};
 use super::mrkdwn::{escaped, of_markdown};
+use crate::domain::content::Update;
 use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::content::{SharedFile, Update};
 use crate::domain::{ChatText, Kind, Message, TextKind};
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::{ApiError, Seats};
@@ -21,34 +21,6 @@ impl Ids<'_> {
     /// The address at which the page shows `msg`.
     pub(super) fn permalink(&self, msg: &Message) -> String {
         format!("{}/#{}/{}", self.base, msg.room_id, msg.seq.unwrap_or_default())
-    }
-
-    /// A file of `msg`.
-    pub(super) fn file(
-        &self,
-        SharedFile { file, upload, media }: &SharedFile,
-        msg: &Message,
-    ) -> Value {
-        let seconds = msg.timestamp.unwrap_or_default() / 1000;
-        let ending = upload.name.rsplit_once('.').map_or("binary", |(_, ending)| ending);
-        let address = format!("{}/api/v1/files/{file}", self.base);
-        json!({
-            "id": format!("F{file:08}"),
-            "name": upload.name,
-            "title": upload.name,
-            "size": upload.size,
-            "mimetype": media.as_deref().unwrap_or("application/octet-stream"),
-            "filetype": ending.to_lowercase(),
-            "pretty_type": ending.to_uppercase(),
-            "created": seconds,
-            "timestamp": seconds,
-            "user": self.user(&msg.sender_id),
-            "mode": "hosted",
-            "is_external": false,
-            "permalink": self.permalink(msg),
-            "url_private": address,
-            "url_private_download": address,
-        })
     }
 
     pub(super) fn message(&self, msg: &Message, details: &Update) -> Value {
@@ -84,8 +56,9 @@ impl Ids<'_> {
             "thread_ts": context.root.or(has_replies.then_some(context.moment)).map(ts),
             "reply_count": has_replies.then_some(details.replies),
             "edited": details.edited_ms.map(|ms| json!({ "user": user, "ts": format!("{}.000000", ms / 1000) })),
+            "pinned_to": details.pinned.then(|| [self.channel(&msg.room_id)]),
             "reactions": reactions.collect::<Vec<_>>(),
-            "files": details.files.iter().map(|file| self.file(file, msg)).collect::<Vec<_>>(),
+            "files": details.files.iter().map(|file| self.file(file, msg, details)).collect::<Vec<_>>(),
         });
         let source = context.source.and_then(|source| object(source.as_bytes()).ok());
         for (name, value) in source.into_iter().flatten() {

@@ -4,7 +4,9 @@ use super::MessageStorage;
 use super::details::Details;
 use super::dropped::EraseReactions;
 use crate::domain::content::controls::Revision;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::home::Pin;
+use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::notice::without_notice;
 use crate::domain::content::{Cause, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
@@ -131,14 +133,17 @@ impl MessageEditor<'_> {
 
     /// Applies the EDIT at `seq`.
     pub(crate) fn edit(&mut self, entry: &Message, edit: Revision, seq: Index, id: &str) -> Noted {
-        let Revision { index, text, panel, remove_preview } = edit;
+        let Revision { index, text, panel, remove_preview, link_preview } = edit;
         let panel = panel.filter(|_| self.now.has_rules(V0_7));
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
             return Err(Denial::NotSender);
         }
         if remove_preview && self.now.has_rules(V0_8) {
-            return Ok(self.remove_preview(&said, details, (index, seq)));
+            return Ok(self.set_preview(&said, details, None, seq));
+        }
+        if link_preview.is_some() && self.now.has_rules(V0_9) {
+            return Ok(self.set_preview(&said, details, link_preview, seq));
         }
         let old = ChatText::parse(said.content.text());
         let new = ChatText { text: &text, ..old };
@@ -175,19 +180,29 @@ impl MessageEditor<'_> {
         Ok(true)
     }
 
-    /// Removes the card of `said` at `index`, by the entry at `seq`. Returns whether it had one.
+    /// Gives `said` the card `preview`, or removes its card, by the entry at `seq`. Returns whether that is a change. A card never
+    /// replaces another one, and is dropped if an edit has removed its link meanwhile.
     ///
     /// The change has no cause: released clients cannot read a new one, and would announce an edit of the text.
-    fn remove_preview(
+    fn set_preview(
         &mut self,
         said: &Message,
         mut details: Details,
-        (index, seq): (Index, Index),
+        preview: Option<Box<LinkPreview>>,
+        seq: Index,
     ) -> bool {
-        if details.extras.link_preview.is_none() {
-            return false;
+        let index = said.seq.unwrap_or_default();
+        match (preview, &details.extras.link_preview) {
+            (None, Some(_)) => self.files.remove_preview(&mut details),
+            (link_preview @ Some(_), None) => {
+                let extras = Extras { link_preview, ..details.extras };
+                details.extras = self.files.attach_picture(self.people, (said, index), extras);
+                if details.extras.link_preview.is_none() {
+                    return false;
+                }
+            }
+            _ => return false,
         }
-        self.files.remove_preview(&mut details);
         self.messages.revise(said, &details);
         let change = Details { is_erased: true, ..Details::default() };
         self.messages.append_change(&said.room_id, index, seq, &change);

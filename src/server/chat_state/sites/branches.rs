@@ -16,11 +16,13 @@ use super::dropped::Tail;
 use super::rows::{Body, Row, RowMarks};
 use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
+use crate::domain::ChatText;
 use crate::domain::content::{Cause, Reaction};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
+use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 
 /// Names a message on any branch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -198,25 +200,29 @@ impl Mirror<'_> {
                 let details = self.marked((room_id, self.now.index), details, marks);
                 self.mirror_message(*msg, target.and_then(|it| it.seq), &files, details);
             }
-            (Body::Changed { cause: Some(cause), marks, text }, Some(said)) => {
+            (Body::Changed { cause: Some(cause), marks, text, .. }, Some(said)) => {
                 let details = self.messages.details(room_id, row.target);
                 let mut present = RowMarks::from(details.expect("it is in the same row"));
                 let is_later = present.follow(&marks, &cause);
                 self.mirror_change(
                     said,
                     Some(cause),
-                    (present, text.filter(|_| is_later)),
+                    (present, text.filter(|_| is_later), &[]),
                     Details::default(),
                 );
             }
-            // The other branch may have removed the card.
-            (Body::Changed { cause: None, marks, .. }, Some(said))
-                if marks.extras.link_preview.is_none() =>
-            {
+            // The other branch may have removed the card, or added one.
+            (Body::Changed { cause: None, marks, files, .. }, Some(said)) => {
                 let details = self.messages.details(room_id, row.target);
                 let mut present = RowMarks::from(details.expect("it is in the same row"));
-                if present.extras.link_preview.take().is_some() {
-                    self.mirror_change(said, None, (present, None), Details::default());
+                let (card, text) =
+                    (marks.extras.link_preview, ChatText::parse(said.content.text()).text);
+                let fits = card
+                    .as_ref()
+                    .is_none_or(|card| self.now.has_rules(V0_9) && card.is_linked_in(text));
+                if fits && card.is_some() != present.extras.link_preview.is_some() {
+                    present.extras.link_preview = card;
+                    self.mirror_change(said, None, (present, None, &files), Details::default());
                 }
             }
             (Body::Deleted, Some(_)) => {

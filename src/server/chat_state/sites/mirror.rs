@@ -8,6 +8,7 @@ use super::directory::Class;
 use super::references::{FileCopy, chat_with_references};
 use super::rows::{Body, Row, RowMarks};
 use super::views::Mirror;
+use crate::domain::content::extras::Extras;
 use crate::domain::content::{Cause, Edit, InboxItem, TopicChange};
 use crate::domain::mentions::CHANNEL;
 use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
@@ -163,22 +164,48 @@ impl Mirror<'_> {
         Details { grouped, edited_ms, reactions, extras, pinned, ..details }
     }
 
+    /// The `extras` of another site, with the card that `said` is to have here. The card in `known` has this site's number of its
+    /// picture. Only a change that has `files`, which may be none, can add a card.
+    fn with_own_card(
+        &mut self,
+        said: &Message,
+        known: &mut Details,
+        extras: Extras,
+        files: Option<&[FileCopy]>,
+    ) -> Extras {
+        let [own, other] = [&known.extras, &extras]
+            .map(|extras| extras.link_preview.as_ref().map(|card| &card.url));
+        let (is_gone, brought) = (other.is_none(), files.filter(|_| own != other));
+        if is_gone || brought.is_some() {
+            self.files.remove_preview(known);
+        }
+        let Some(files) = brought.filter(|_| !is_gone) else {
+            return Extras { link_preview: known.extras.link_preview.take(), ..extras };
+        };
+        let picture = files.iter().find(|file| file.is_of_link && self.files.is_reserved(file));
+        if let Some(file) = picture {
+            self.files.give_file(
+                file,
+                Owner::Message(said.room_id.clone(), said.seq.unwrap_or_default()),
+            );
+        }
+        extras.with_picture(picture.map(|file| file.shared.file))
+    }
+
     pub(super) fn mirror_change(
         &mut self,
         said: &Message,
         cause: Option<Cause>,
-        (mut marks, text): (RowMarks, Option<String>),
+        (mut marks, text, files): (RowMarks, Option<String>, &[FileCopy]),
         row: Details,
     ) {
         let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
         if said.kind() == Kind::Chat {
             let mut known = self.messages.details(room_id, index).expect(PREPARED);
             let grouped = std::mem::take(&mut known.grouped);
-            // A change can only remove a card. The stored card has this site's number of the picture.
-            if marks.extras.link_preview.is_none() {
-                self.files.remove_preview(&mut known);
-            }
-            marks.extras.link_preview = known.extras.link_preview.take();
+            let may_add = cause.is_none() && self.now.has_rules(V0_9);
+            marks.extras =
+                self.with_own_card(said, &mut known, marks.extras, may_add.then_some(files));
             let details = self.marked((room_id, index), known, marks);
             let (old, mut new) = (ChatText::parse(said.content.text()), said.clone());
             if let Some(text) = text.as_ref().filter(|it| *it != old.text) {
@@ -268,8 +295,8 @@ impl ReplicatedStorage {
                 self.mirror().mirror_message(*msg, target.and_then(|it| it.seq), &files, details);
                 own.into_iter().for_each(|number| self.finish(&subject, number, None));
             }
-            (Body::Changed { cause, marks, text }, Some(said)) => {
-                self.mirror().mirror_change(&said, cause, (marks, text), details);
+            (Body::Changed { cause, marks, text, files }, Some(said)) => {
+                self.mirror().mirror_change(&said, cause, (marks, text, &files), details);
             }
             (Body::Deleted, Some(_)) => {
                 self.mirror().mirror_deletion(room_id, row.target, &details);

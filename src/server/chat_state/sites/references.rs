@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Stamp;
 use super::views::Stamps;
+use crate::domain::content::controls::Revision;
 use crate::domain::content::home::{Link, TeamChange};
 use crate::domain::content::link_preview::LinkPreview;
 use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
@@ -17,7 +18,7 @@ use crate::server::chat_state::change::with_index;
 use crate::server::chat_state::files::{Files, KnownFile, Owner, RESERVED_MS, Waiting};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::chat_state::{Change, Decoded, Now, People};
 
 const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
@@ -47,6 +48,10 @@ impl FileCopy {
 /// `entry` with the index `target` in place of the one that it names, and with the numbers of `files`. 0 names nothing.
 pub(crate) fn with_references(entry: &Decoded, target: Index, files: &[FileCopy]) -> Message {
     let msg = Message::clone(entry);
+    if let Change::Edit(edit @ Revision { link_preview: Some(preview), .. }) = entry.change() {
+        let link_preview = Some(preview.with_picture(FileCopy::picture_among(files)).into());
+        return msg.with_content(&Revision { index: target, link_preview, ..edit.clone() });
+    }
     if matches!(entry.kind(), Kind::Edit | Kind::React | Kind::Pin | Kind::Delete) {
         return with_index(msg, target);
     }
@@ -125,9 +130,14 @@ impl Files {
             self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
         named
             .extend(new_emoji(entry).and_then(|it| self.upload_of(people, &entry.sender_id, it.1)));
-        let preview = LinkPreview::detach(entry).filter(|_| people.has_rules(V0_8));
+        let preview = match entry.change() {
+            Change::Edit(edit) => edit.link_preview.clone().filter(|_| people.has_rules(V0_9)),
+            _ => {
+                LinkPreview::detach(entry).filter(|_| people.has_rules(V0_8)).map(|(_, card)| card)
+            }
+        };
         let picture =
-            preview.and_then(|(_, preview)| self.picture_of(people, &entry.sender_id, &preview));
+            preview.and_then(|preview| self.picture_of(people, &entry.sender_id, &preview));
         self.copies_of(
             picture.map(|upload| upload.shared.file),
             &named.iter().map(|it| it.shared.clone()).collect::<Vec<_>>(),

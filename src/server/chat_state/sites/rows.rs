@@ -53,6 +53,9 @@ pub(crate) enum Body {
         cause: Option<Cause>,
         marks: RowMarks,
         text: Option<String>,
+        /// For a change without a cause, which may have added a card: the picture of that card.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        files: Vec<FileCopy>,
     },
     Deleted,
     /// The home has dropped it.
@@ -227,8 +230,13 @@ impl Stamps<'_> {
             (Item::Change { of, .. }, Some(said)) => {
                 let is_edit = details.cause == Some(Cause::Edit) && said.kind() == Kind::Chat;
                 let text = is_edit.then(|| ChatText::parse(said.content.text()).text.into());
-                let marks = self.messages.details(room_id, of)?.into();
-                (self.stamp_at(room_id, of)?, Body::Changed { cause: details.cause, marks, text })
+                let marks: RowMarks = self.messages.details(room_id, of)?.into();
+                let picture = marks.extras.picture().filter(|_| details.cause.is_none());
+                let files = self.files.copies_of(picture, &[]);
+                (
+                    self.stamp_at(room_id, of)?,
+                    Body::Changed { cause: details.cause, marks, text, files },
+                )
             }
             (Item::Message(_), Some(said)) => {
                 (self.stamp_named_by(&said, &Change::Chat)?, self.said(said, details))

@@ -6,7 +6,7 @@ use crate::domain::content::membership::RoomChange;
 use crate::domain::input::name::readable;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, check_name, parse};
-use crate::domain::{Message, RefusedRequest};
+use crate::domain::{Cause, Message, RefusedRequest};
 use crate::server::chat_state::Denial;
 use crate::server::core::Request;
 use crate::server::replicated_log::keep_while_used;
@@ -54,7 +54,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let most = core.config.limits.rooms_max;
     if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
         let text = text!("{count} rooms have a title or an access list", count = most);
-        return Err(RefusedRequest::limit(&msg.message_id, text, "--rooms-max").into());
+        let refusal = RefusedRequest::limit(&msg.message_id, text, "--rooms-max");
+        return Err(RefusedRequest { cause: Cause::TooManyRooms, ..refusal }.into());
     }
     let entry = request.entry(&change).in_room(&room_id);
     if change.is_new {

@@ -36,6 +36,8 @@ const INTERVAL_US: u64 = 3_000_000;
 /// The most pictures that wait for their clients. A new one displaces the oldest.
 const PICTURES_MAX: usize = 8;
 
+pub(crate) const TURNED_OFF: Denial = Denial::Forbidden("previews of links are turned off");
+
 /// A page for a thread to fetch. The thread then calls [`Previews::fetched`].
 #[derive(Clone, Debug)]
 pub(crate) struct PreviewJob {
@@ -140,7 +142,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         return Err(core.unsupported(msg, "previews of links on this server").into());
     };
     if !engine.storage.people.has_link_previews() {
-        return Err(Denial::Forbidden("previews of links are turned off").of(msg).into());
+        return Err(TURNED_OFF.of(msg).into());
     }
     if url.len() > URL_BYTES_MAX {
         return Err(invalid(msg, &format!("the url has more than {URL_BYTES_MAX} bytes")).into());
@@ -170,15 +172,23 @@ pub(crate) fn with_usable_card(
 ) -> Handled<String> {
     let Some(preview) = LinkPreview::sent_in(content) else { return Ok(content.into()) };
     let preview = preview.map_err(|reason| invalid(entry, &reason))?;
-    let (storage, user) = (&engine.storage, &entry.sender_id);
-    let picture = storage.files.picture_of(&storage.people, user, &preview).filter(|upload| {
+    Ok(with_preview(content, usable_card(engine, (session, &entry.sender_id), &preview).as_ref()))
+}
+
+/// As much of the card `preview` of `user` as can be stored now.
+pub(crate) fn usable_card(
+    engine: &LogEngine,
+    (session, user): (&str, &str),
+    preview: &LinkPreview,
+) -> Option<LinkPreview> {
+    let storage = &engine.storage;
+    let picture = storage.files.picture_of(&storage.people, user, preview).filter(|upload| {
         upload.shared.media.is_some()
             && upload.shared.upload.size <= STORED_PICTURE_BYTES_MAX
             && is_durable(engine, upload)
     });
-    let usable = (storage.people.has_link_previews() && storage.is_logged_in(session, user))
-        .then(|| preview.with_picture(picture.map(|upload| upload.shared.file)));
-    Ok(with_preview(content, usable.as_ref()))
+    (storage.people.has_link_previews() && storage.is_logged_in(session, user))
+        .then(|| preview.with_picture(picture.map(|upload| upload.shared.file)))
 }
 
 #[cfg(test)]

@@ -110,6 +110,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let Some(item) = overruled::new_longer_room(engine, core, &values) {
         must_have_rules(V0_9, &format!("retain-room {item}"), &engine.storage, msg)?;
     }
+    // An older server would ignore the list.
+    if chosen.contains_key("previews-except") {
+        must_have_rules(V0_9, "previews-except", &engine.storage, msg)?;
+    }
     compare(engine, core, &values, &mut checked).map_err(refuse)?;
     let trials = &mut engine.services.settings.trials;
     let Some(outcome) = outcome_of(trials, &asked, &values, &checked.changes) else {

@@ -31,7 +31,7 @@ const TABLE: [(&str, Consequence); 15] = [
     ("guests", Consequence::Named(admits_guests)),
     ("registration", Consequence::Named(opens_registration)),
     ("oidc-groups oidc-domains", Consequence::Named(widens_sign_on)),
-    ("chat-url push push-contact erase-within file-cache", Consequence::Harmless),
+    ("chat-url push push-contact previews-except erase-within file-cache", Consequence::Harmless),
     ("accounts-max rooms-max rooms-per-user request-share", Consequence::Harmless),
     ("bytes-per-day file-bytes-max file-quota", Consequence::Harmless),
     ("s3-credentials s3-region s3-addressing", Consequence::Harmless),

@@ -296,6 +296,12 @@ impl InForce {
         self.own(core).with(&self.values).mail()
     }
 
+    /// From where the chat fetches no previews.
+    #[cfg(feature = "previews")]
+    pub(crate) fn previews_except(&self) -> crate::domain::excluded::Excluded {
+        Rules::default().with(&self.values).previews_except
+    }
+
     fn own(&self, core: &Core) -> Rules {
         self.own.clone().unwrap_or_else(|| Rules::of(core))
     }

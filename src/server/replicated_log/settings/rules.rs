@@ -7,6 +7,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::login::Passwords;
 use crate::domain::content::mail::MailSettings;
 use crate::domain::content::settings::{NONE, Values};
+use crate::domain::excluded::Excluded;
 use crate::domain::input::address::{contact, web_url};
 use crate::domain::input::{count, keyword, size, trim, yes_or_no};
 use crate::server::core::Core;
@@ -32,6 +33,7 @@ pub(crate) struct Rules {
     chat_url: Option<String>,
     push_contact: Option<String>,
     sends_pushes: bool,
+    pub(super) previews_except: Excluded,
     mail: MailRules,
 }
 
@@ -51,6 +53,7 @@ impl Default for Rules {
             chat_url: None,
             push_contact: None,
             sends_pushes: true,
+            previews_except: Excluded::default(),
             mail: MailRules::default(),
         }
     }
@@ -78,6 +81,7 @@ impl Rules {
             chat_url: settings.chat_url.clone(),
             push_contact: settings.push_contact.clone(),
             sends_pushes: true,
+            previews_except: Excluded::default(),
             mail: MailRules::default(),
         }
     }
@@ -113,6 +117,7 @@ impl Rules {
             "chat-url" => self.chat_url = given.map(web_url).transpose()?,
             "push-contact" => self.push_contact = given.map(contact).transpose()?,
             "push" => self.sends_pushes = yes_or_no(text)?,
+            "previews-except" => self.previews_except = given.unwrap_or_default().parse()?,
             "guests" => self.takes_guests = yes_or_no(text)?,
             "registration" => match &*keyword(text) {
                 how @ ("open" | "closed") => self.is_registration_open = how == "open",
@@ -166,6 +171,12 @@ impl Rules {
             ("file-bytes-max", bytes(self.file_bytes_max)),
             ("file-quota", bytes(self.file_quota)),
             ("push", if self.sends_pushes { "yes" } else { "no" }.into()),
+            (
+                "previews-except",
+                or_none(
+                    (!self.previews_except.is_empty()).then(|| self.previews_except.to_string()),
+                ),
+            ),
         ]
         .into_iter()
         .chain(self.mail.texts())
@@ -228,7 +239,7 @@ mod tests {
 
     #[test]
     fn each_rule_can_be_set_and_is_stored_in_one_spelling() {
-        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,z=Forever|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No";
+        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,z=Forever|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No|Corp.example, 2a00::1/32";
         let (mut rules, defaults) = (Rules::default(), Rules::default().texts());
         for ((name, default), text) in defaults.into_iter().zip(typed.split('|')) {
             rules.set(name, text).unwrap();

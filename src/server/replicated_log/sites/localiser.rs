@@ -15,7 +15,7 @@ use crate::server::chat_state::sites::directory::{Class, Record, Value};
 use crate::server::chat_state::sites::outbox::RemoteRequest;
 use crate::server::chat_state::sites::references::{FileCopy, with_references};
 use crate::server::chat_state::sites::rows::{Body, Row};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_9};
 use crate::server::replicated_log::services::files::is_durable;
 
 /// How long a home waits for the files of a new message before it refuses it.
@@ -125,7 +125,25 @@ impl Localiser<'_, '_> {
                 self.cx.step.now < self.arrival.at + BLOCKING_FETCH_MAX,
             )?;
         }
+        self.picture_of_change(room_id, row)?;
         Some(true)
+    }
+
+    /// Gives the picture of a card that `row` adds a number of this site. The target of `row` is an index.
+    fn picture_of_change(&mut self, room_id: &str, row: &mut Row) -> Option<()> {
+        let Body::Changed { files, .. } = &mut row.body else { return Some(()) };
+        let storage = self.cx.storage();
+        if files.is_empty() {
+            return Some(());
+        }
+        let said = storage.messages.message(room_id, row.target).ok()?;
+        let Some(said) =
+            said.filter(|said| said.kind() == Kind::Chat && storage.now.has_rules(V0_9))
+        else {
+            files.clear();
+            return Some(());
+        };
+        self.files(&said.sender_id, files, &[], false)
     }
 
     fn row(&mut self, room_id: &str, row: &mut Row) -> Option<()> {
@@ -140,7 +158,7 @@ impl Localiser<'_, '_> {
             let originals = storage.stamps().originals_of(msg);
             self.files(&msg.sender_id, files, &originals, false)?;
         }
-        Some(())
+        self.picture_of_change(room_id, row)
     }
 
     /// Returns whether it has its files.

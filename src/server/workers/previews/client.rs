@@ -3,14 +3,16 @@
 //! Like a push to an endpoint that a member has chosen, it never goes through `--http-proxy`: see [`addresses`].
 
 use std::io::Read;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 use url::Url;
 
+use super::codings;
 use super::visit::{Answer, Wanted};
+use crate::domain::excluded::Excluded;
 use crate::domain::outbound::Outbound;
 use crate::network::http_client::{self, header};
 use crate::server::workers::addresses;
@@ -18,36 +20,35 @@ use crate::server::workers::addresses;
 /// If this variable is 1, the server fetches from any port of 127.0.0.1, and from nowhere else. For tests.
 const LOOPBACK_VARIABLE: &str = "ROUNDTABLE_PREVIEWS_FROM_LOOPBACK";
 
-/// A client that reaches only the ports of the web, at public addresses.
+/// A client that reaches only the ports of the web, at public addresses that the operator has not excluded.
 #[derive(Clone)]
 pub(super) struct PageClient {
     agent: Agent,
+    pub(super) excluded: Excluded,
     is_for_tests: bool,
 }
 
 impl PageClient {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(excluded: Excluded) -> Self {
         let is_for_tests = std::env::var_os(LOOPBACK_VARIABLE).is_some_and(|value| value == "1");
-        let rule: fn(IpAddr) -> bool = if is_for_tests {
-            |ip| ip == IpAddr::from([127, 0, 0, 1])
-        } else {
-            addresses::is_public
-        };
+        let networks = excluded.clone();
+        let rule = move |address| may_connect(address, &networks, is_for_tests);
         let config = http_client::config(&Outbound::default())
             .max_idle_connections(0)
             .user_agent("roundtable (link preview bot)");
         let agent =
             Agent::with_parts(config.build(), DefaultConnector::new(), addresses::Allowed(rule));
-        Self { agent, is_for_tests }
+        Self { agent, excluded, is_for_tests }
     }
 
     /// `None` if `url` is not allowed, or gives no usable answer within `time`.
     pub(super) fn get(&self, url: &Url, wanted: Wanted, time: Duration) -> Option<Answer> {
         let is_allowed = if self.is_for_tests { needs_no_dns(url) } else { has_port_of_web(url) };
-        if !is_allowed {
+        if !is_allowed || self.excluded.has_host(url.host_str()?) {
             return None;
         }
         let request = self.agent.get(url.as_str()).header("Accept", wanted.media_types());
+        let request = request.header("Accept-Encoding", codings::ACCEPTED);
         let answer = request.config().timeout_global(Some(time)).build().call();
         // The error may quote the link, which is a part of a draft.
         let mut answer =
@@ -60,14 +61,24 @@ impl PageClient {
         if answer.status() != 200 || !wanted.may_be(&content_type) {
             return None;
         }
-        answer
-            .body_mut()
-            .as_reader()
-            .take(wanted.bytes_max() as u64)
-            .read_to_end(&mut body)
-            .ok()?;
+        let bytes_max = wanted.for_type(&content_type).bytes_max();
+        let read = answer.body_mut().as_reader().take(bytes_max as u64).read_to_end(&mut body);
+        let coding = header(&answer, "content-encoding");
+        let (body, is_whole) = codings::decoded(coding, body, bytes_max)?;
+        // The beginning of a page is enough.
+        if wanted.for_type(&content_type) == Wanted::Picture && !(is_whole && read.is_ok()) {
+            return None;
+        }
         Some(Answer::Body { content_type, body })
     }
+}
+
+fn may_connect(address: IpAddr, excluded: &Excluded, is_for_tests: bool) -> bool {
+    let is_open =
+        if is_for_tests { address == Ipv4Addr::LOCALHOST } else { addresses::is_public(address) };
+    is_open
+        && !excluded.has_address(address)
+        && !excluded.has_address(addresses::untranslated(address))
 }
 
 /// Other ports of a public address may be open only to this server.
@@ -83,6 +94,16 @@ fn needs_no_dns(url: &Url) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_excluded_address_is_refused_in_each_of_its_forms() {
+        let excluded = "1.2.3.0/24,2a00:1::/32".parse().unwrap();
+        let allows = |text: &str| may_connect(text.parse().unwrap(), &excluded, false);
+        for refused in ["1.2.3.4", "::ffff:1.2.3.4", "64:ff9b::102:304", "2a00:1::1", "10.0.0.1"] {
+            assert!(!allows(refused), "{refused}");
+        }
+        assert!(allows("1.2.4.4") && allows("2a00:2::1"));
+    }
 
     #[test]
     fn a_test_asks_no_name_server() {

@@ -19,6 +19,7 @@ use crate::server::replicated_log::services::link_previews::{Fetched, PreviewJob
 use client::PageClient;
 
 mod client;
+pub(crate) mod codings;
 pub(crate) mod html;
 pub(crate) mod visit;
 
@@ -34,9 +35,12 @@ pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
     let shared = shell.clone();
     shell.threads.spawn("previews", move || {
         // A client reads the system's authorities, which most servers never need.
-        let mut client = None;
+        let mut client: Option<PageClient> = None;
         while let Some(job) = shared.threads.next(&jobs) {
-            let client = client.get_or_insert_with(PageClient::new).clone();
+            let excluded =
+                shared.with_engine(|engine, _| engine.services.settings.previews_except());
+            client.take_if(|client| client.excluded != excluded);
+            let client = client.get_or_insert_with(|| PageClient::new(excluded)).clone();
             let (shell, own_job) = (shared.clone(), job.clone());
             let spawned = shared.threads.spawn_spare("preview", move || {
                 // A page that makes a parser panic must not stop the server.

@@ -1,13 +1,20 @@
 //! What is fetched for a link: its page, and the picture that the page names. Each redirect is a new request, under the same rules.
 
+use percent_encoding::percent_decode_str;
 use url::Url;
 
 use super::html;
-use crate::domain::content::link_preview::{LinkPreview, address_of};
+use crate::domain::content::link_preview::{LinkPreview, TITLE_BYTES_MAX, address_of};
 use crate::domain::content::media_of;
+use crate::domain::host_name::ascii_host;
 
 /// The most redirects of a page, and of its picture.
 const REDIRECTS_MAX: usize = 5;
+/// How many of the pictures that a page names are tried.
+const CANDIDATES_MAX: usize = 3;
+/// A part of an address that marks a login, in lower case and without `-` and `_`.
+const LOGINS: [&str; 9] =
+    ["auth", "authorize", "login", "logon", "oauth", "saml", "servicelogin", "signin", "sso"];
 /// A small file can decode to a picture that fills the memory of the writer's browser.
 const PIXELS_MAX: usize = 25_000_000;
 /// A smaller picture is an icon, or counts visitors.
@@ -32,9 +39,16 @@ impl Wanted {
     /// The header `Accept`.
     pub(super) fn media_types(self) -> &'static str {
         match self {
-            Self::Page => "text/html,application/xhtml+xml",
+            Self::Page => {
+                "text/html,application/xhtml+xml,image/webp,image/png,image/jpeg,image/gif"
+            }
             Self::Picture => "image/webp,image/png,image/jpeg,image/gif",
         }
+    }
+
+    /// What a body with this `content_type` is read as. A link may lead to a picture.
+    pub(super) fn for_type(self, content_type: &str) -> Self {
+        if content_type.to_ascii_lowercase().starts_with("image/") { Self::Picture } else { self }
     }
 
     /// Whether a body with this `content_type` is worth reading. A picture is judged by its bytes alone.
@@ -59,26 +73,95 @@ pub(super) enum Answer {
 pub(super) fn card_of(
     link: &str,
     chat_url: Option<&str>,
-    mut get: impl FnMut(&Url, Wanted) -> Option<Answer>,
+    get: impl FnMut(&Url, Wanted) -> Option<Answer>,
 ) -> Option<(LinkPreview, Vec<u8>)> {
-    let chat = chat_url.and_then(|url| Url::parse(url).ok());
-    let mut follow = |mut url: Url, wanted| {
-        for _ in 0..=REDIRECTS_MAX {
-            url.set_fragment(None);
-            match is_allowed(&url, chat.as_ref()).then(|| get(&url, wanted))?? {
-                Answer::Redirect(location) => url = url.join(&location).ok()?,
-                Answer::Body { content_type, body } => return Some((url, content_type, body)),
-            }
+    let mut visit =
+        Visit { chat: chat_url.and_then(|url| Url::parse(url).ok()), get, redirects: 0 };
+    let first = resolved(None, &address_of(link))?;
+    let mut next = first.clone();
+    let (url, page) = loop {
+        let (url, content_type, body) = visit.follow(next, Wanted::Page)?;
+        if Wanted::Page.for_type(&content_type) == Wanted::Picture {
+            return is_usable_picture(&body).then_some((card_of_picture(link, &first)?, body));
         }
-        None
+        let page = html::summary_of(&body, &content_type);
+        let base = page.base.as_ref().and_then(|base| resolved(Some(&url), base));
+        let base = base.unwrap_or_else(|| url.clone());
+        match page.refresh.as_ref().and_then(|target| resolved(Some(&base), target)) {
+            Some(target) if target != url => {
+                (next, visit.redirects) = (target, visit.redirects + 1)
+            }
+            _ if visit.redirects > 0
+                && (page.asks_for_password || is_login(&url) && !is_login(&first)) =>
+            {
+                return None;
+            }
+            _ => break (base, page),
+        }
     };
-    let (url, content_type, body) = follow(Url::parse(&address_of(link)).ok()?, Wanted::Page)?;
-    let html::Summary { title, description, picture } = html::summary_of(&body, &content_type);
+    let html::Summary { title, description, mut pictures, .. } = page;
     let preview = LinkPreview { url: link.into(), title, description, picture: None };
     preview.check().ok()?;
-    let picture = picture.and_then(|name| follow(url.join(&name).ok()?, Wanted::Picture));
-    let picture = picture.map(|(.., bytes)| bytes).filter(|bytes| is_usable_picture(bytes));
+    pictures.dedup();
+    let picture = pictures.iter().take(CANDIDATES_MAX).find_map(|name| {
+        visit.redirects = 0;
+        let (.., bytes) = visit.follow(resolved(Some(&url), name)?, Wanted::Picture)?;
+        is_usable_picture(&bytes).then_some(bytes)
+    });
     Some((preview, picture.unwrap_or_default()))
+}
+
+/// The requests for one link.
+struct Visit<Get> {
+    chat: Option<Url>,
+    get: Get,
+    /// Those of the page, or of the present picture.
+    redirects: usize,
+}
+
+impl<Get: FnMut(&Url, Wanted) -> Option<Answer>> Visit<Get> {
+    /// The last address of `url`, with its `Content-Type` and its body.
+    fn follow(&mut self, mut url: Url, wanted: Wanted) -> Option<(Url, String, Vec<u8>)> {
+        while self.redirects <= REDIRECTS_MAX && is_allowed(&url, self.chat.as_ref()) {
+            match (self.get)(&url, wanted)? {
+                Answer::Redirect(location) => url = resolved(Some(&url), &location)?,
+                Answer::Body { content_type, body } => return Some((url, content_type, body)),
+            }
+            self.redirects += 1;
+        }
+        None
+    }
+}
+
+/// `reference` as an address without a fragment. Our `url` has no tables for international host names.
+fn resolved(base: Option<&Url>, reference: &str) -> Option<Url> {
+    let mut text = reference.trim().to_owned();
+    let start = text.find("//").filter(|start| !text[..*start].contains(['/', '?', '#']));
+    if let Some(start) = start.map(|start| start + 2) {
+        let length = text[start..].find(['/', '?', '#', ':']).unwrap_or(text.len() - start);
+        let host = ascii_host(&text[start..start + length])?;
+        text.replace_range(start..start + length, &host);
+    }
+    let mut url = Url::options().base_url(base).parse(&text).ok()?;
+    url.set_fragment(None);
+    Some(url)
+}
+
+/// Whether the host or the path of `url` marks a login.
+fn is_login(url: &Url) -> bool {
+    let parts = url.host_str().into_iter().chain(url.path().split('/'));
+    let words = parts.filter_map(|part| part.split('.').next());
+    words
+        .map(|word| word.to_lowercase().replace(['-', '_'], ""))
+        .any(|word| LOGINS.contains(&&*word))
+}
+
+/// The card of a `link` that leads to a picture. Its title is the name of the file in `url`.
+fn card_of_picture(link: &str, url: &Url) -> Option<LinkPreview> {
+    let name = url.path_segments()?.rfind(|part| !part.is_empty()).or(url.host_str())?;
+    let title = html::line_of(&percent_decode_str(name).decode_utf8_lossy(), TITLE_BYTES_MAX);
+    let preview = LinkPreview { url: link.into(), title, ..LinkPreview::default() };
+    preview.check().ok().map(|()| preview)
 }
 
 /// Whether `url` is one of the web, has no credentials, and is not one of the `chat`.
@@ -149,6 +232,60 @@ mod tests {
             let (found, requests) = script(&first[0], vec![body(page.as_bytes())]);
             assert_eq!((found.unwrap().1, requests), (vec![], first));
         }
+    }
+
+    #[test]
+    fn international_hosts_a_refresh_and_a_base_lead_to_the_first_usable_picture() {
+        let page = "<title>B</title><base href=//bücher.example/p/><meta name=twitter:image:src content=c>\
+            <meta property=og:image content=a><meta property=og:image content=b>";
+        let refresh =
+            "<title>Redirecting</title><meta http-equiv=Refresh content=\"0; URL='/next?a=1'\">";
+        let answers = [refresh.as_bytes(), page.as_bytes(), b"<svg/>", &gif(1, 1), &gif(64, 64)];
+        let (found, requests) = script("www.Müller.example", answers.map(body).into());
+        let of_page =
+            ["", "next?a=1"].map(|path| format!("https://www.xn--mller-kva.example/{path}"));
+        let of_picture =
+            ["a", "b", "c"].map(|name| format!("https://xn--bcher-kva.example/p/{name}"));
+        assert_eq!(requests, [&of_page[..], &of_picture].concat());
+        assert_eq!(
+            found.map(|(card, picture)| (card.title, picture)),
+            Some(("B".into(), gif(64, 64)))
+        );
+        let circle = (0..99).map(|number| {
+            body(format!("<meta http-equiv=refresh content=0;url={number}>").as_bytes())
+        });
+        assert_eq!(script("https://a.example/", circle.collect()).1.len(), 1 + REDIRECTS_MAX);
+    }
+
+    #[test]
+    fn a_redirect_to_a_login_gives_no_card() {
+        let (plain, form) = ("<title>A</title>", "<title>A</title><input type=password>");
+        let with_title = "<meta property=og:title content=A><input type=password>";
+        for (link, location, page, has_card) in [
+            ("doc", "/users/sign_in", plain, false),
+            ("doc", "//login.b.example/", with_title, false),
+            ("doc", "/welcome", form, false),
+            ("doc", "/news", with_title, true),
+            ("doc", "/how-to-login", plain, true),
+            ("docs/login", "/docs/login/", plain, true),
+        ] {
+            let answers = vec![Answer::Redirect(location.into()), body(page.as_bytes())];
+            let found = script(&format!("https://a.example/{link}"), answers).0;
+            assert_eq!(found.is_some(), has_card, "{location}");
+        }
+    }
+
+    #[test]
+    fn a_link_to_a_picture_has_the_name_of_its_file() {
+        let card = |body| {
+            let answer = Answer::Body { content_type: "image/gif".into(), body };
+            let found = script("https://a.example/gr%C3%BC%C3%9Fe.gif?size=2", vec![answer]).0;
+            found.map(|(card, picture)| (card.title, picture))
+        };
+        assert_eq!(
+            [card(gif(64, 64)), card(gif(1, 1))],
+            [Some(("grüße.gif".into(), gif(64, 64))), None]
+        );
     }
 
     #[test]
