@@ -5,6 +5,7 @@ usage: scripts/build-site.py FOLDER
 
 The site has the layout of the repository, so it needs no address, and the Markdown needs no special links. It consists of three books.
 The manual and the course each have a search. The third book surrounds them: it has the README, and shows each linked file as a page.
+Its search is that of the manual.
 """
 
 import json
@@ -23,6 +24,7 @@ LANGUAGES = {".rs": "rust", ".py": "python", ".js": "javascript", ".sh": "bash",
 # A block of code, a span of code, or the target of a relative link. The first two are matched only to skip them.
 LINK = re.compile(r"^ *(`{3,}).*?^ *\1$|(`+)[^\n]*?\2|(?<=\]\()(?P<target>[^\s():#]+)(?P<anchor>#[^\s()]*)?(?=\))", re.DOTALL | re.MULTILINE)
 STORY = re.compile(r"course/playground/(stories|challenges)/([\w-]+)\.txt")
+DIAGRAM = re.compile(r"^```mermaid$.*?^```$", re.DOTALL | re.MULTILINE)
 # `make site` replaces this page with the playground.
 PLAYGROUND = "# The playground\n\nThis copy of the site was built without the playground. `make site` includes it.\n"
 # Lines of code are longer than lines of prose.
@@ -40,6 +42,10 @@ print.enable = false
 fold.enable = true
 playground.runnable = false
 """
+# The surrounding book needs mdBook's search field, but gets the manual's index.
+NO_INDEX = 'search.chapter."".enable = false\n'
+# mdBook builds only the pages that the contents list. This part of the contents is cut from the sidebar afterwards.
+SOURCES = "Source files"
 
 
 class Site:
@@ -97,7 +103,9 @@ class Site:
             folder = "" if name == "course/handout/README.md" else posixpath.dirname(name)
             return self.link(name, posixpath.normpath(posixpath.join(folder, found["target"]))) + (found["anchor"] or "")
 
-        return LINK.sub(relink, (ROOT / name).read_text())
+        # mdBook does not draw Mermaid, so a page with a diagram has a picture of the same name.
+        picture = f"![The diagram]({Path(name).stem}.svg)\n\n<details><summary>The diagram as text</summary>\n\n\\g<0>\n\n</details>"
+        return LINK.sub(relink, DIAGRAM.sub(picture, (ROOT / name).read_text()))
 
     def folder_page(self, name: str) -> str:
         """The folder's README, and a list of its files."""
@@ -123,13 +131,10 @@ class Site:
         return posixpath.relpath(path, posixpath.dirname(self.path_of(page)) or ".") + anchor
 
     def summary(self) -> str:
-        """The contents of the surrounding book: the other books, and a tree of the files."""
+        """The contents of the surrounding book: the other books, and then all files."""
         lines = ["# Contents\n", "- [Roundtable](index.md)", *(f"- [{title}]({book}/index.md)" for book, title in BOOKS.items())]
-        lines += ["- [The playground](playground.md)", "\n# Source files\n"]
-        pages = {name: path for path, name in self.titles.items() if name and not book_of(path)}
-        parents = {parent.as_posix() for name in pages for parent in Path(name).parents[:-1]}
-        for name in sorted(parents | set(pages), key=lambda name: name.split("/")):
-            lines.append(f"{'  ' * name.count('/')}- [`{posixpath.basename(name)}`]({pages.get(name, '')})")
+        lines += ["- [The playground](playground.md)", f"\n# {SOURCES}\n"]
+        lines += [f"- [`{name}`]({path})" for path, name in sorted(self.titles.items()) if name and not book_of(path)]
         return "\n".join(lines) + "\n"
 
 
@@ -153,15 +158,34 @@ def source_page(name: str) -> str:
     return f"# `{name}`\n\n{fence}{LANGUAGES.get(Path(name).suffix, 'text')}\n{code.rstrip()}\n{fence}\n\n{WIDE}\n"
 
 
-def build(title: str, contents: dict[str, bytes], folder: Path, *, has_search: bool) -> None:
+def build(title: str, contents: dict[str, bytes], folder: Path, settings: str = "") -> None:
     """Runs mdBook on `contents`, and replaces `folder` with the result."""
     with tempfile.TemporaryDirectory() as work:
         for path, content in contents.items():
             file = Path(work, "src", path)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(content)
-        Path(work, "book.toml").write_text(f"[book]\ntitle = {json.dumps(title)}\n{SETTINGS}search.enable = {json.dumps(has_search)}\n")
+        Path(work, "book.toml").write_text(f"[book]\ntitle = {json.dumps(title)}\n{SETTINGS}{settings}")
         subprocess.run(["mdbook", "build", "--dest-dir", folder, work], check=True)
+
+
+def hide_sources(folder: Path) -> None:
+    """Takes the source files out of the sidebar, and out of the arrows to the next and the previous page."""
+    for file in [folder / "toc.html", *folder.glob("toc-*.js")]:
+        contents, count = re.subn(rf'<li[^<>]*><li class="part-title">{SOURCES}<.*</ol>', "</ol>", file.read_text())
+        if count != 1:
+            sys.exit(f"{file} has an unknown form; the site needs mdBook 0.5.2")
+        file.write_text(contents)
+    for file in folder.rglob("*.html"):
+        file.write_text(re.sub(r'<nav class="nav-(wide-)?wrapper".*?</nav>', "", file.read_text(), flags=re.DOTALL))
+
+
+def share_search(folder: Path) -> None:
+    """Adds the ranking to the manual's index, and gives that index to the surrounding book."""
+    [index], [outer_index] = (folder / "docs").glob("searchindex-*.js"), folder.glob("searchindex-*.js")
+    script = index.read_text() + "\n" + (ROOT / "scripts/site-ranking.js").read_text()
+    index.write_text(script)
+    outer_index.write_text(script + 'window.search.doc_urls = window.search.doc_urls.map((url) => "docs/" + url);\n')
 
 
 def main() -> None:
@@ -177,10 +201,12 @@ def main() -> None:
     # The two books replace these start pages.
     outside |= {f"{book}/index.md": b"" for book in BOOKS} | {"SUMMARY.md": site.summary().encode()}
     try:
-        build("Roundtable", outside, folder, has_search=False)
+        build("Roundtable", outside, folder, NO_INDEX)
+        hide_sources(folder)
         for book, title in BOOKS.items():
             inside = {path.removeprefix(book + "/"): content for path, content in site.contents.items() if book_of(path) == book}
-            build(title, inside, folder / book, has_search=True)
+            build(title, inside, folder / book)
+        share_search(folder)
     finally:
         folder.mkdir(parents=True, exist_ok=True)
         (folder / MARK).touch()

@@ -29,6 +29,27 @@ ANSWERS = {
         "Why Figure 8?": "raft-replication.html",
     },
 }
+# Two phrases for each of a reader's questions, and the section that answers both.
+SECTIONS = {
+    ("no notifications at night", "quiet hours"): "use/notifications.html#do-not-disturb-pause-notifications-or-set-quiet-hours",
+    ("I wrote in the wrong room", "edit message"): "use/chat.html#edit-or-delete-a-message",
+    ("get the chat on my phone", "mobile app"): "use/notifications.html#install-the-app-on-a-phone",
+    ("an employee leaves", "remove user"): "admin/accounts.html#deactivate-a-user-who-leaves",
+    ("let a contractor into one room", "guest access"): "use/rooms.html#restricted-guests",
+    ("a room for announcements", "read-only channel"): "use/rooms.html#make-a-read-only-room-for-announcements",
+    ("the disk is filling up", "disk space"): "operate/servers.html#free-disk-space",
+    ("run behind nginx", "nginx"): "operate/proxies.html#nginx",
+    ("does my backup restore?", "test backup"): "operate/backups.html#test-a-backup-does-it-restore",
+    ("post with curl", "curl"): "integrate/http-api.html#post-your-first-message-with-curl",
+    ("rate limits", "API rate limit"): "integrate/http-api.html#errors-and-rate-limits",
+    ("upload a file", "upload file API"): "integrate/http-api.html#upload-a-file",
+    ("delete a room", "delete channel"): "use/rooms.html#archive-or-delete-a-room",
+    ("SAML", "SCIM"): "admin/sign-on.html#saml-scim-and-ldap",
+}
+
+
+def first_hits(folder, questions):
+    return json.loads(subprocess.check_output(["node", Path(__file__).with_name("search.js"), folder, *questions]))
 
 
 def attributes(names, page):
@@ -78,10 +99,32 @@ class Site(unittest.TestCase):
 
     def test_the_search_has_the_answer_among_its_first_three_hits(self):
         for book, answers in ANSWERS.items():
-            found = json.loads(subprocess.check_output(["node", Path(__file__).with_name("search.js"), self.site / book, *answers]))
+            found = first_hits(self.site / book, answers)
             for (question, page), hits in zip(answers.items(), found, strict=True):
                 with self.subTest(question):
                     self.assertIn(page, [hit.partition("#")[0] for hit in hits], hits)
+
+    def test_the_front_page_and_the_manual_find_the_section_for_each_phrase(self):
+        sections = {phrase: section for phrases, section in SECTIONS.items() for phrase in phrases}
+        for folder, prefix in ((self.site, "docs/"), (self.site / "docs", "")):
+            self.assertIn("mdbook-searchbar", attributes("id", (folder / "index.html").read_text()))
+            for (phrase, section), hits in zip(sections.items(), first_hits(folder, sections), strict=True):
+                with self.subTest(phrase, folder=folder.name):
+                    self.assertIn(prefix + section, hits)
+
+    def test_the_search_ranks_guides_before_internals(self):
+        for hits in first_hits(self.site / "docs", ["test backup", "edit message", "sites", "clock"]):
+            self.assertRegex(hits[0], "^(use|admin|operate|integrate)/")
+
+    def test_the_sidebar_lists_no_source_files(self):
+        pages = ["index.html", "docs/index.html", "course/book/index.html", "playground.html"]
+        [script] = self.site.glob("toc-*.js")
+        for contents in (script.read_text(), (self.site / "toc.html").read_text()):
+            self.assertEqual(attributes("href", re.search('<ol class="chapter">.*</ol>', contents)[0]), pages)
+
+    def test_the_class_diagram_is_drawn(self):
+        self.assertIn("textbook/class-diagram.svg", attributes("src", (self.site / "index.html").read_text()))
+        self.assertIn("class-diagram.svg", attributes("src", (self.site / "textbook/class-diagram.html").read_text()))
 
     def test_a_folder_with_other_files_is_not_replaced(self):
         with tempfile.TemporaryDirectory() as folder:
