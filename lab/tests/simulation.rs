@@ -266,6 +266,9 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     // The operator did not name the address of a wiped and removed server that had no peers.
     let (design, keep) = (Design::Raft, Some(vec![0]));
     run_seeds(71_155..71_156, &Options { design, nodes: None, keep, ..Options::default() });
+    // The cache counted small blocks as larger ones, and could not hold a page of history.
+    let keep = Some(vec![0, 1]);
+    run_seeds(80_976..80_977, &Options { design, nodes: None, keep, ..Options::default() });
     // The simulator skipped half an hour while the log stood still, so the correction of a clock looked like a further jump.
     run_seeds(
         911_526..911_527,

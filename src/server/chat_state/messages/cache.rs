@@ -20,8 +20,8 @@ use crate::storage::history::{Block, BlockId, BlockSource};
 pub(crate) const CACHE_BYTES: usize = 8 << 20;
 /// So many blocks stay whatever their size, because a request may need several.
 const BLOCKS_LEAST: usize = 8;
-/// A smaller block counts as this many bytes. That bounds the number of blocks among which the oldest is looked for.
-const CHARGE_LEAST: usize = 2048;
+/// The most blocks, however small. That bounds the search for the oldest one.
+const BLOCKS_MOST: usize = 4096;
 
 /// See the module.
 #[derive(Debug, Default)]
@@ -93,7 +93,7 @@ impl Cache {
         inner.wanted.remove(&block.id());
         inner.uses += 1;
         if inner.blocks.insert(block.id(), (inner.uses, rows.clone())).is_none() {
-            inner.bytes += charge_for(&rows);
+            inner.bytes += rows.bytes();
         }
         inner.shrink();
         rows
@@ -129,18 +129,16 @@ impl Cache {
     }
 }
 
-fn charge_for(rows: &Rows) -> usize {
-    rows.bytes().max(CHARGE_LEAST)
-}
-
 impl Inner {
     fn shrink(&mut self) {
         let bytes_max = self.bytes_max.unwrap_or(CACHE_BYTES);
-        while self.bytes > bytes_max && self.blocks.len() > BLOCKS_LEAST + self.pinned.len() {
+        while (self.bytes > bytes_max || self.blocks.len() > BLOCKS_MOST)
+            && self.blocks.len() > BLOCKS_LEAST + self.pinned.len()
+        {
             let free = self.blocks.iter().filter(|(id, _)| !self.pinned.contains(id));
             let oldest = free.min_by_key(|(_, (used, _))| *used).map(|(id, _)| *id);
             let Some((_, rows)) = oldest.and_then(|id| self.blocks.remove(&id)) else { return };
-            self.bytes -= charge_for(&rows);
+            self.bytes -= rows.bytes();
         }
     }
 }
