@@ -90,6 +90,12 @@ class Transfers(FilesCase):
             self.assertEqual([headers["Content-Type"], headers["Content-Disposition"].split(";")[0]], wanted)
             self.assertRegex(headers["Content-Security-Policy"], "^default-src 'none';.* sandbox$")
             self.assertEqual(headers["X-Content-Type-Options"], "nosniff")
+        # WebKit draws no PDF in a sandbox.
+        safari = "Mozilla/5.0 (Macintosh) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.0 Safari/605.1.15"
+        chromium = "Mozilla/5.0 (X11) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/156.0.0.0 Safari/537.36"
+        for path, agent, has_sandbox in [(pdf, safari, False), (pdf, chromium, True), (disguised, safari, True)]:
+            policy = team.http(server, "GET", f"{path}?view=pdf", headers={"User-Agent": agent}).headers["Content-Security-Policy"]
+            self.assertEqual((policy.startswith("default-src 'none';"), "sandbox" in policy), (True, has_sandbox))
 
     def check_rights(self, team: Team, alice: Sharer) -> None:
         def access(change: str | dict[str, str]) -> None:

@@ -1,12 +1,24 @@
 """Pictures, files, addresses and lists take no more space than they need."""
 
+import unittest
+
 from tests.browser.test_catching_up import post
 from tests.browser.test_parts import fill, use_menu
 from tests.browser.test_reading import HOLD, TwoRooms
-from tests.harness.browser import DIRECT, ENTER
+from tests.harness.browser import DIRECT, ENGINE, ENTER
 from tests.harness.servers import ROOT, until
 
 PICTURE = ROOT / "docs/use/chat.png"
+ONE_PAGE = b"""%PDF-1.4
+1 0 obj <</Type /Catalog /Pages 2 0 R>> endobj
+2 0 obj <</Type /Pages /Kids [3 0 R] /Count 1>> endobj
+3 0 obj <</Type /Page /Parent 2 0 R /MediaBox [0 0 200 100] /Contents 4 0 R /Resources <</Font <</F <</Subtype /Type1 /BaseFont /Helvetica>>>>>>>> endobj
+4 0 obj <</Length 39>> stream
+BT /F 20 Tf 20 50 Td (Our terms) Tj ET
+endstream endobj
+trailer <</Root 1 0 R>>
+%%EOF
+"""
 BOXES = "return [...document.querySelectorAll(arguments[0])].map((one) => one.getBoundingClientRect().toJSON())"
 ARE_LOADED = "return [...document.querySelectorAll('#messages .picture img')].every((one) => one.naturalWidth > 0)"
 SWIPE = """const target = document.querySelector('.stage');
@@ -84,6 +96,17 @@ class Layout(TwoRooms):
             page.click(f"#rooms a[href='#{room}']")
             page.click("#show-files")
             page.until(f"{room} lists the file", lambda author=author: [("terms.pdf" in row, author in row) for row in page.texts(".file-row")] == [(True, True)])
+
+    @unittest.skipUnless(ENGINE == "webkit", "only WebKit shows its viewer to the driver: make browser-test")
+    def test_webkit_draws_a_pdf(self):
+        page, file = self.log_in(), self.folder() / "terms.pdf"
+        file.write_bytes(ONE_PAGE)
+        self.share("the terms", file)
+        page.js("window.link = null; HTMLAnchorElement.prototype.click = function () { window.link = this.href }")
+        page.click("#messages .download")
+        page.go(page.until("the file opens", lambda: page.js("return window.link")))
+        page.call("/frame", {"id": 0})
+        page.wait_for(".textLayer", "Our terms")
 
     def test_a_room_lists_its_files_and_a_pdf_opens_or_is_downloaded(self):
         page = self.log_in()

@@ -80,6 +80,8 @@ pub(in crate::gateway) struct Head {
     pub(in crate::gateway) range: Option<String>,
     /// The header If-Range.
     pub(in crate::gateway) if_range: Option<String>,
+    /// Whether the browser calls itself WebKit, and not Chromium. On iOS, each browser does.
+    pub(in crate::gateway) is_webkit: bool,
     /// Whether a proxy says that it has passed the request on. Anybody can claim that.
     pub(in crate::gateway) is_proxied: bool,
     /// The entries of `X-Forwarded-For`. `None` for one that is no address.
@@ -194,6 +196,9 @@ impl Head {
             }),
             expects_continue: is_new && headers.has("expect", "100-continue"),
             if_range: headers.all("if-range").next().map(String::from),
+            is_webkit: headers
+                .all("user-agent")
+                .any(|agent| agent.contains("AppleWebKit/") && !agent.contains("Chrome/")),
             range: headers.all("range").next().map(String::from),
             is_proxied,
             forwarded_for,

@@ -23,6 +23,8 @@ const POLICY: &str = "default-src 'none'; sandbox";
 /// Some browsers embed their viewer in a small page of their own, to which they apply the policy.
 const PDF_POLICY: &str =
     "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; sandbox";
+/// In a sandbox, WebKit's viewer stays blank.
+const WEBKIT_PDF_POLICY: &str = "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'";
 
 /// The status and the text of an error.
 pub(crate) type Refused = (u16, String);
@@ -98,11 +100,13 @@ pub(in crate::gateway) fn send(
         Some(range) if range.is_empty() => (416, 0..0),
         Some(range) => (206, range),
     };
+    let pdf_policy = if head.is_webkit { WEBKIT_PDF_POLICY } else { PDF_POLICY };
+    let policy = if is_pdf { pdf_policy } else { POLICY };
     let shown = if viewed.is_some() { "inline" } else { "attachment" };
     let mut response =
         Response::new(status, media.unwrap_or("application/octet-stream"), Vec::new())
             .with_header("Content-Disposition", &format!("{shown}; filename*=UTF-8''{name}"))
-            .with_header("Content-Security-Policy", if is_pdf { PDF_POLICY } else { POLICY })
+            .with_header("Content-Security-Policy", policy)
             .with_header("Cache-Control", "private")
             .with_header("Accept-Ranges", "bytes")
             .with_header("ETag", &tag);
