@@ -16,13 +16,11 @@ use super::dropped::Tail;
 use super::rows::{Body, Row, RowMarks};
 use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
-use crate::domain::ChatText;
 use crate::domain::content::{Cause, Reaction};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{ChatText, Index, Kind, Message};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_9};
 
 /// Names a message on any branch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

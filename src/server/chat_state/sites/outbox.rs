@@ -309,6 +309,10 @@ impl ReplicatedStorage {
     pub(crate) fn finish(&mut self, subject: &Subject, number: Stamp, refusal: Option<Denial>) {
         let Some(entry) = self.sites.outbox.remove(subject, number) else { return };
         self.end_waiting(subject, number, &entry);
+        if entry.kind() == Kind::Edit {
+            // A card's picture comes back from the home as a copy.
+            self.files.drop_uploads_in(&self.people, &entry);
+        }
         if let Some(id) = session_of(&entry).filter(|_| refusal.is_none()) {
             if is_remembered(&entry) {
                 self.people.remember(&entry, id);

@@ -156,6 +156,13 @@ impl Files {
         }
     }
 
+    /// Removes the uploads that `entry` was to share, and that no message has.
+    pub(super) fn drop_uploads_in(&mut self, people: &People, entry: &Decoded) {
+        for copy in self.uploads_of(people, entry) {
+            self.remove(copy.shared.file);
+        }
+    }
+
     /// An upload of `user` that can stand for `file`: a copy from another site, or one of the `originals` that its message names at the
     /// sender's site. An equal upload is no substitute, because its sender may still post or cancel it.
     pub(crate) fn upload_like(
