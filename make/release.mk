@@ -12,7 +12,7 @@ EIGHTH_RELEASE = 6d22a646
 WITHOUT_ERASE = 2a139b9
 
 .PHONY: package package-test upgrade-test upgrade-trial-test first-release-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
-.PHONY: deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
+.PHONY: fixed-address-test deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
 
 ##@ Before a release
 
@@ -64,13 +64,15 @@ upgrade-from-%: target/releases/%/roundtable
 	PREVIOUS_PROGRAM='$(CURDIR)/$<' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
 	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
 
+fixed-address-test: build ## lead Ansible, opsdroid and Apprise to the chat, as the manual says (caddy; pip install ansible apprise 'opsdroid[connector-slack]' 'setuptools<80')
+	unshare --map-root-user --net --mount $(PYTHON) unittest --verbose tests.long.fixed_address
 first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
 	cargo build --locked
 	$(PYTHON) tests.releases.first_release '$<' $(PROGRAM)
 
 browser-test: build ## the chat page with Firefox, WebKit, certificates from pebble and a stopped server; needs firefox-esr, geckodriver, webkit2gtk-driver, xvfb, certbot, pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
-	TEST_BROWSER=webkit xvfb-run --auto-servernum $(BROWSER_TEST) -k test_the_field_fits -k test_the_field_keeps -k test_the_inbox_closes -k test_cards_that_load_late
+	TEST_BROWSER=webkit xvfb-run --auto-servernum $(BROWSER_TEST) -k test_the_field_fits -k test_the_field_keeps -k test_the_inbox_closes -k test_cards_that_load_late -k test_webkit_draws
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
 

@@ -19,7 +19,7 @@ HOSTS = ["127.0.0.11", "127.0.0.12", "127.0.0.13"]
 
 def enter_namespace():
     links = subprocess.check_output(["ip", "-brief", "link", "show", "up"], text=True).splitlines()
-    if Path("/etc/hosts").read_text().endswith(f"{CHAT}\n"):
+    if f" {CHAT}\n" in Path("/etc/hosts").read_text():
         return
     assert not links, "run this with: make bots-test"
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -93,14 +93,15 @@ class FilesAndRooms(TeamCase):
     def test_a_webhook_and_the_http_api_read_the_same_ids(self):
         bot, [server, *_] = self.bot("alarm"), self.servers
         self.mika("ops").ask("TEAM", content={"kind": "group", "name": "sre", "members": ["mika"]})
-        path = "/hooks/" + self.cluster.operate("user", "token", "alarm", "--webhook", "ops", "--page-url", "https://chat.test").stdout.strip().split("/hooks/")[1]
+        path = "/hooks/" + self.cluster.operate("user", "add", "grafana", "--webhook", "ops", "--page-url", "https://chat.test").stdout.strip().split("/hooks/")[1]
         connection = bot.connect(server)
         self.addCleanup(connection.close)
         connection.request("POST", path, json.dumps({"text": f"<@{MIKA}> <!subteam^SRT0SREZ0> in <#CRT0OPSZ0>"}))
         self.assertEqual(connection.getresponse().read(), b"ok")
         [said] = bot.ask(server, "GET", "rooms/CRT0OPSZ0/messages")[1]["messages"]
         self.assertEqual((said["room"], said["mentions"], said["text"].replace("\u2063", "")), ("ops", ["mika", "sre"], "@mika @sre in #ops"))
-        self.assertEqual(bot.ask(server, "POST", f"rooms/@{MIKA}/messages", "hello")[1]["room"], "alarm+mika")
+        bot.post(server, f"@{MIKA}", "hello")
+        self.assertEqual(bot.texts(server, "@mika"), ["hello"])
 
     def test_a_refused_change_of_a_room_stores_no_part_of_it(self):
         bot, [server, *_] = self.bot("janitor"), self.servers

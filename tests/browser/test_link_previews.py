@@ -89,6 +89,5 @@ class LinkPreviews(Case):
         reader.wait_for(f"{LAST} .of-picture b", "picture")
         self.shows_picture(LAST)
         reader.screenshot("link-preview-late")
-        writer.click(f"{LAST} time")
         writer.click(f"{LAST} [name=unpreview]")
         self.lacks(f"{LAST} .link-card")

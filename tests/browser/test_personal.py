@@ -1,5 +1,8 @@
 """The user's own sections in the sidebar, a status that ends, and the team's logo."""
 
+import base64
+import random
+import struct
 import unittest
 
 from tests.harness.browser import ENTER, IS_CHROMIUM, PASSWORD, Case
@@ -177,10 +180,12 @@ class Personal(Case):
         def objections():
             return [error["errorId"] for error in page.devtools("Page.getInstallabilityErrors")["installabilityErrors"]]
 
-        noise = '<filter id="n"><feTurbulence baseFrequency=".9"/><feColorMatrix values="3 0 0 0 -1 0 3 0 0 -1 0 0 3 0 -1 0 0 0 0 1"/></filter>'
+        # Noise stands for a photo, whose PNG is too large.
+        bitmap = b"BM" + struct.pack("<IIIIiiHH24x", 54 + 3 * 512 * 512, 0, 54, 40, 512, 512, 1, 24) + random.Random(1).randbytes(3 * 512 * 512)
+        photo = f'<image href="data:image/bmp;base64,{base64.b64encode(bitmap).decode()}"'
         page, file, types = self.page(), self.folder() / "logo.svg", []
-        for width, height, shape in [(600, 40, 'fill="navy"'), (9, 9, 'fill="white"'), (6000, 4000, 'fill="red"'), (512, 512, 'filter="url(#n)"')]:
-            file.write_text(f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}">{noise}<rect width="100%" height="100%" {shape}/></svg>')
+        for width, height, shape in [(600, 40, '<rect fill="navy"'), (9, 9, '<rect fill="white"'), (6000, 4000, '<rect fill="red"'), (512, 512, photo)]:
+            file.write_text(f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}">{shape} width="100%" height="100%"/></svg>')
             page.click("#show-admin")
             page.click("#admin nav [name=team]")
             page.wait_for("form[name=logo]")

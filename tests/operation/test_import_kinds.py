@@ -104,7 +104,7 @@ class Kinds(unittest.TestCase):
         self.report("slack", slack(*(part for _, part in OF_SLACK), messages=day("", blocks=blocks, attachments=[{"title": "T", "title_link": LINK}])))
         self.report("mattermost", mattermost(("user", {"locale": "pt-BR"}), ("post", {"props": {"card": "the **details**"}})))
         plain = LINK.replace("&amp;", "&")
-        with Client(self.cluster.servers[0], "noor", self.cluster.operate("user", "token", "noor").stdout.strip(), rooms=()) as noor:
+        with Client(self.cluster.servers[0], "noor", self.cluster.operate("user", "token", "noor").stdout.strip(), rooms=("general", "town")) as noor:
             texts = [noor.ask("HISTORY", room_id=room, content={"since": 0})["content"]["messages"][0]["content"] for room in ("general", "town")]
             self.assertEqual(texts, [f"{plain} &amp; {plain}\n> **[T]({plain})**", "hello\nthe **details**"])
             self.assertEqual(noor.ask("HOME")["content"]["language"], "pt-BR")

@@ -19,9 +19,10 @@ impl Bot<'_, '_> {
     pub(super) fn place(&mut self, text: &str) -> Result<String, ApiError> {
         let (id, own) = (id_in(text, &self.name), self.name.clone());
         let found = match (&id, text.strip_prefix('@')) {
-            (Ok(id), _) if partner(id, &own).is_some() || self.client.server.is_plain_room(id) => {
-                None
-            }
+            (Ok(id), other) if partner(id, &own).is_some() => other
+                .and_then(|other| self.name_at_slack(Sought::Person, other))
+                .map(|other| conversation(&own, &other)),
+            (Ok(id), _) if self.client.server.is_plain_room(id) => None,
             (_, Some(other)) => {
                 self.resolve(Sought::Person, other)?.map(|it| conversation(&own, &it))
             }
@@ -40,6 +41,9 @@ impl Bot<'_, '_> {
 
     /// The person or the room that has the id `text` in Slack's API.
     fn name_at_slack(&self, of: Sought, text: &str) -> Option<String> {
+        if text.contains(char::is_lowercase) {
+            return None;
+        }
         let id = if of == Sought::Person { SlackId::User } else { SlackId::Destination };
         let names = slack_ids::names_of(self.client.server, [id(text.into())].into());
         names.into_values().find(|name| Name::is_valid(name))
