@@ -67,7 +67,7 @@ class FilesAndRooms(TeamCase):
         self.assertEqual((said["files"], report["mimetype"], report["channels"]), ([report], "application/pdf", [public]))
         self.assertEqual([(share["ts"], share["channel_name"]) for share in report["shares"]["public"][public]], [(said["ts"], "shelf")])
         pair = slack.files_upload_v2(channel=private, file_uploads=[{"filename": name, "content": "a"} for name in ("a.txt", "b.csv")])["files"]
-        self.assertEqual([(file["filetype"], file["groups"], list(file["shares"])) for file in pair], [(kind, [private], ["private"]) for kind in ("text", "csv")])
+        self.assertEqual([(file["filetype"], file["groups"], list(file["shares"])) for file in pair], [(kind, [private], ["private"]) for kind in ("txt", "csv")])
         slack.reactions_add(channel=public, timestamp=said["ts"], name="eyes")
         self.assertEqual(slack.reactions_get(file=report["id"])["file"]["reactions"][0]["name"], "eyes")
 

@@ -8,40 +8,16 @@ use crate::domain::Message;
 use crate::domain::content::{SharedFile, Update};
 use crate::domain::ids::partners;
 
-/// The endings for which Slack has another `filetype`.
-const TYPES: [(&str, &str); 14] = [
-    ("gz", "gzip"),
-    ("htm", "html"),
-    ("jpeg", "jpg"),
-    ("js", "javascript"),
-    ("log", "text"),
-    ("md", "markdown"),
-    ("py", "python"),
-    ("rb", "ruby"),
-    ("rs", "rust"),
-    ("sh", "shell"),
-    ("tif", "tiff"),
-    ("ts", "typescript"),
-    ("txt", "text"),
-    ("yml", "yaml"),
-];
 /// The server recognises these by their bytes, so a name alone does not make a file one of them.
 const RECOGNISED: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];
-const BINARY: (&str, &str) = ("application/octet-stream", "binary");
+const BINARY: &str = "application/octet-stream";
 
-/// The `mimetype` and the `filetype` of a file with this `name`. `media` is the type that its bytes have shown.
+/// The `mimetype` and the `filetype` of a file with this `name`. `media` is the type that its bytes have shown. Slack has names of its
+/// own for some endings, but released programs get the ending.
 pub(super) fn types_of(name: &str, media: Option<&str>) -> (String, String) {
-    let ending = name.rsplit_once('.').map(|(_, ending)| ending.to_lowercase());
-    let (mimetype, ending) = match (media, &ending) {
-        (Some(media), _) => (media, media.trim_start_matches("image/")),
-        (None, None) => BINARY,
-        (None, Some(ending)) => match mime_guess::from_ext(ending).first_raw() {
-            Some(guess) if RECOGNISED.contains(&guess) => BINARY,
-            guess => (guess.unwrap_or(BINARY.0), ending.as_str()),
-        },
-    };
-    let named = TYPES.into_iter().find(|(known, _)| *known == ending);
-    (mimetype.into(), named.map_or(ending, |(_, filetype)| filetype).into())
+    let ending = name.rsplit_once('.').map_or("binary", |(_, ending)| ending).to_lowercase();
+    let named = mime_guess::from_ext(&ending).first_raw().filter(|name| !RECOGNISED.contains(name));
+    (media.or(named).unwrap_or(BINARY).into(), ending)
 }
 
 impl Ids<'_> {
@@ -106,9 +82,9 @@ mod tests {
         for (name, media, expected) in [
             ("Report.PDF", None, "application/pdf pdf"),
             ("a.csv", None, "text/csv csv"),
-            ("a.b.txt", None, "text/plain text"),
-            ("photo.png", Some("image/jpeg"), "image/jpeg jpg"),
-            ("no-picture.png", None, "application/octet-stream binary"),
+            ("a.b.txt", None, "text/plain txt"),
+            ("photo.png", Some("image/jpeg"), "image/jpeg png"),
+            ("no-picture.png", None, "application/octet-stream png"),
             ("Makefile", None, "application/octet-stream binary"),
             ("a.unheard", None, "application/octet-stream unheard"),
         ] {
