@@ -53,9 +53,11 @@ mod people;
 pub(crate) mod personal;
 pub(crate) mod plan;
 mod push;
+pub(crate) mod quiet;
 #[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod quotation;
 pub(crate) mod reach;
+pub(crate) mod repeat;
 pub(crate) mod resolve;
 mod revision;
 mod room;

@@ -25,6 +25,7 @@ use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::input::language::check_tag;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
+use crate::server::chat_state::repeating::times_after;
 use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7, V0_8, V0_9};
 
 /// The end of the year 9999, in milliseconds since 1970.
@@ -422,6 +423,16 @@ impl Sink for Planner<'_> {
             None if timer.room_id.is_empty() => {}
             None => timer.give_back_unimported(timer.room_id.clone()),
         }
+        if timer
+            .repeat
+            .take_if(|rule| self.plan.rules < V0_9 || times_after(rule, 0).next().is_none())
+            .is_some()
+        {
+            self.left_out(
+                "repetitions of timers, which must be valid, and need a finished upgrade to 0.9",
+                &user,
+            );
+        }
         self.plan.timer_references.insert((user.clone(), timer.id.clone()), references);
         self.plan.items.push(ImportItem::Timer(user, timer));
     }
@@ -433,6 +444,11 @@ impl Sink for Planner<'_> {
         };
         for section in &mut personal.sections {
             section.rooms = section.rooms.iter().filter_map(|id| self.place_here(id, of)).collect();
+        }
+        if self.plan.rules < V0_9
+            && (personal.quiet_hours.is_some() || personal.quiet_week.is_some())
+        {
+            self.left_out("quiet hours, which need a finished upgrade to 0.9", &user);
         }
         if self.plan.rules >= V0_8 && personal.is_valid() {
             self.plan.items.push(ImportItem::Personal(user, personal));

@@ -14,6 +14,9 @@ from tests.harness.bots import Bot
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, Client, Cluster, until
 
 FAR = "2090-03-29T09:00:00+02:00"
+# The rule's next time is two weeks away, so that it never fires during a test.
+REPEAT = {"day_of_month": (datetime.now(UTC) + timedelta(days=14)).day, "minute": 540, "zone": "Europe/Berlin"}
+WEEK = {"days": [[1320, 420]] * 5 + [[0, 1440]] * 2, "zone": "Europe/Berlin"}
 
 
 class Later(unittest.TestCase):
@@ -69,6 +72,22 @@ class Later(unittest.TestCase):
                 until("it has fired", lambda: not self.timers())
                 self.assertEqual([bool(it.get("unread")) for it in bob.ask("ROOMS")["content"]["rooms"]], [is_unread])
 
+    def test_a_repeating_message_fires_once_for_all_missed_times_and_ends_with_its_room(self):
+        self.team()
+        with Client(self.server, "bob", self.bob.token) as bob, Client(self.server, "ann", self.ann.token) as ann:
+            timer = {"kind": "set", "id": "rent", "what": "message", "at": 10**12, "text": "pay", "repeat": REPEAT}
+            for wrong in ({"zone": "Mars"}, {"minute": 1440}, {"day_of_month": 32}, {"weekdays": [1]}, {"day_of_month": 0, "weekdays": [0]}):
+                self.assertRaisesRegex(AssertionError, "a repetition needs", bob.ask, "TIMER", room_id="lobby", content={**timer, "repeat": REPEAT | wrong})
+            [first, *_] = bob.ask("TIMER", content={"kind": "times", "repeat": REPEAT})["content"]["times"]
+            bob.ask("TIMER", room_id="lobby", content=timer)
+            until("it has its next time", lambda: datetime.fromisoformat(self.timers()[0]["at"]).timestamp() * 1000 == first)
+            self.assertEqual((self.ann.texts(self.server, "lobby"), self.timers()[0]["repeat"]), (["hello", "pay"], REPEAT))
+            ann.ask("ROOM", room_id="lobby", content={"archived": True})
+            bob.ask("TIMER", content={"kind": "change", "id": "rent", "at": 10**12 + 1})
+            until("it has ended", lambda: not self.timers())
+        [told] = until("its owner is told", lambda: self.bob.texts(self.server, "@bob"))
+        self.assertRegex(told, r"^Not sent to #lobby: .*archived.*\. The message will not be repeated\.\n\npay$")
+
     def test_a_mentioned_group_follows_the_thread(self):
         self.team()
         with Client(self.server, "ann", self.ann.token) as ann, Client(self.server, "bob", self.bob.token) as bob:
@@ -84,6 +103,9 @@ class Later(unittest.TestCase):
             self.set(name, room=room)
         with Client(self.server, "ann", self.ann.token) as admin:
             admin.ask("TEAM", content={"kind": "group", "name": "@Support", "members": ["ann", "bob"]})
+            admin.ask("PROFILE", content={"quiet_week": WEEK})
+        with Client(self.server, "bob", self.bob.token) as bob:
+            bob.ask("TIMER", content={"kind": "change", "id": "news", "repeat": REPEAT})
         timers, folder, archive = self.timers(), self.cluster.folder / "n1", self.cluster.folder / "all.zip"
         self.assertRegex(self.cluster.run("export", folder, "bob").stdout, r'(?s)"group":"support".*"text":"tea"')
         self.cluster.run("export", folder, "--all", "--to", archive)
@@ -93,7 +115,9 @@ class Later(unittest.TestCase):
         self.server = other.servers[0]
         for bot in (self.ann, self.bob):
             bot.token = other.operate("user", "token", bot.name).stdout.strip()
-        self.assertEqual(self.timers(), timers)
+        self.assertEqual((self.timers(), timers[1]["repeat"]), (timers, REPEAT))
+        with Client(self.server, "ann", self.ann.token) as ann:
+            self.assertEqual(ann.ask("HOME")["content"]["card"]["quiet_week"], WEEK)
         self.bob.ask(self.server, "DELETE", "me/timers/tea")
         other.operate("import", "roundtable", archive)
         self.assertEqual(self.timers(), timers[1:])
@@ -146,6 +170,10 @@ class Later(unittest.TestCase):
         enter('/groups set support "Bob", @ann', "@support: ann, bob")
         enter("/later 2090-03-29 draft", "2090-03-29 09:00 UTC (to lobby: draft)")
         [timer] = self.ann.ask(self.server, "GET", "me/timers")[1]["timers"]
+        with Client(self.server, "ann", self.ann.token) as ann:
+            for repeat, listed in (({**REPEAT, "day_of_month": 0, "weekdays": [1, 5]}, "to lobby, each Mon, Fri at 09:00 Europe/Berlin: draft"), ({}, "to lobby: draft")):
+                ann.ask("TIMER", content={"kind": "change", "id": timer["id"], "repeat": repeat})
+                enter("/timers", listed)
         enter(f"/timers edit {timer['id']} /msg bob secret", "cannot be sent later")
         enter(f"/timers edit {timer['id']} //msg @bob\u2005hello", "to lobby: /msg @bob hello")
         enter(f"/timers edit {timer['id']} look, @support", "to lobby: look, @support")

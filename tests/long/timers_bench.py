@@ -1,4 +1,4 @@
-"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers. Linux only.
+"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers, which repeat. Linux only.
 
 In the other, each account replaces one timer as often and then cancels it, because a server also keeps the end of its log in memory.
 """
@@ -18,6 +18,7 @@ from tests.harness.servers import Client, Cluster
 from tests.long.files_bench import memory_mib
 
 ACCOUNTS, TIMERS, PAIRS, WRITES = 1000, 100, 100, 150
+REPEAT = {"weekdays": [1, 2, 3, 4, 5], "minute": 540, "zone": "Europe/Berlin"}
 RATIO_MAX, GROWTH_MIB_MAX = 1.05, 50
 
 
@@ -26,7 +27,7 @@ def add_account(cluster: Cluster, number: int, keeps: bool) -> Bot:
     with Client(cluster.servers[number % 3], bot.name, bot.token, rooms=()) as client:
         for at in range(TIMERS):
             text = hashlib.sha512(f"{number} {at}".encode()).hexdigest()[:100]
-            timer = {"kind": "set", "id": text[:16] if keeps else "x" * 16, "what": "reminder", "at": 4 * 10**12 + at, "text": text}
+            timer = {"kind": "set", "id": text[:16] if keeps else "x" * 16, "what": "reminder", "at": 4 * 10**12 + at, "text": text, "repeat": REPEAT}
             client.ask("TIMER", content=timer if keeps or at < TIMERS - 1 else {"kind": "cancel", "id": timer["id"]})
     return bot
 

@@ -97,6 +97,18 @@ class OldData(Case):
             self.assertEqual(admin.ask("FINISH_UPGRADE")["type"], "FINISH_UPGRADE")
         self.assertEqual(finishes_in_audit(chat), 1)
 
+    def test_repeats_and_quiet_days_wait_for_the_end_of_the_trial(self):
+        chat = self.on_trial()
+        timer = {"kind": "set", "id": "t", "what": "reminder", "at": 4 * 10**12, "text": "tea", "repeat": {"weekdays": [1], "zone": "UTC"}}
+        requests = {"TIMER": timer, "PROFILE": {"quiet_week": {"days": [[0, 1440]] * 7, "zone": "UTC"}}}
+        with Client(chat.servers[0], "bob", json.loads((chat.folder / "names.json").read_bytes())["bob"]) as bob:
+            for kind, content in requests.items():
+                self.assertRaisesRegex(AssertionError, "until the upgrade to 0.9 is finished", bob.ask, kind, content=content)
+            self.assertEqual(operation_of(chat)["data_version"], "0.8")
+            chat.operate("upgrade", "finish", "--yes")
+            for kind, content in requests.items():
+                bob.ask(kind, content=content)
+
     def test_snapshot_version_12_has_the_rules_of_0_9(self):
         """The sample keeps messages for 30 days, and those of `legal` for ever. Only its snapshots have the end of its upgrade."""
         folder = self.unpack("tests/releases/data/snapshot-12-raft.tar.gz")

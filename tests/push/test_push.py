@@ -123,7 +123,9 @@ class Push(unittest.TestCase):
         with self.client("bob") as bob, self.client("alice") as alice:
             phone.subscribe(bob)
             witness.subscribe(alice)
-            for count, quiet in enumerate(({"quiet_until": 2**50}, {"quiet_until": 0, "quiet_hours": hours}), 1):
+            # Only today and tomorrow are quiet, in case midnight passes. 1 January 1970 was a Thursday.
+            week = {"days": [[0, 1440 if (day - minute // 1440 - 3) % 7 < 2 else 0] for day in range(7)], "zone": "Asia/Kathmandu"}
+            for count, quiet in enumerate(({"quiet_until": 2**50}, {"quiet_until": 0, "quiet_hours": hours}, {"quiet_week": week}), 1):
                 bob.ask("PROFILE", content=quiet)
                 alice.say("@bob asleep?")
                 bob.say("@alice later", "tea")

@@ -2,8 +2,9 @@
 //!
 //! The rules: a message is deleted when it has reached its retention, and a scheduled one is posted when it is due, both by the true
 //! time. After a jump that may take longer. A request for the messages since a time returns each message with that timestamp.
-//! The [trial] of an upgrade ends by the same rules.
+//! The [trial] of an upgrade ends by the same rules, and a message [repeats].
 
+mod repeats;
 mod trial;
 
 use std::collections::BTreeMap;
@@ -41,11 +42,23 @@ pub(crate) enum Step {
     FinishUpgrade,
     /// For this many days, or for ever.
     KeepRoom(Option<u64>),
+    /// Each day, at this hour in Berlin.
+    Repeat(u64),
+    /// The days pass until this one, as a time server confirms.
+    SynchroniseUntil(u64),
 }
 
 impl Step {
     pub(super) fn names() -> Vec<&'static str> {
-        let own = ["Say", "Schedule", "SayInRoom", "FinishUpgrade", "KeepRoom"];
+        let own = [
+            "Say",
+            "Schedule",
+            "SayInRoom",
+            "FinishUpgrade",
+            "KeepRoom",
+            "Repeat",
+            "SynchroniseUntil",
+        ];
         TimeStepKind::VARIANTS.iter().map(Into::into).chain(own).collect()
     }
 
@@ -56,6 +69,8 @@ impl Step {
             Self::SayInRoom => "SayInRoom",
             Self::FinishUpgrade => "FinishUpgrade",
             Self::KeepRoom(_) => "KeepRoom",
+            Self::Repeat(_) => "Repeat",
+            Self::SynchroniseUntil(_) => "SynchroniseUntil",
             Self::Time(step) => TimeStepKind::from(step).into(),
         }
     }
@@ -72,6 +87,8 @@ impl fmt::Display for Step {
             Self::SayInRoom => write!(f, "ann posts a message in {ROOM}"),
             Self::FinishUpgrade => write!(f, "the upgrade is finished"),
             Self::KeepRoom(Some(days)) => write!(f, "{ROOM} is kept for {days} days"),
+            Self::Repeat(hour) => write!(f, "ann lets a message repeat at {hour}:00 in Berlin"),
+            Self::SynchroniseUntil(day) => write!(f, "day {day} begins, as a time server confirms"),
             Self::KeepRoom(None) => write!(f, "{ROOM} is kept for ever"),
         }
     }
@@ -87,6 +104,7 @@ pub(super) fn draw(seed: u64) -> Story {
         steps.push(Step::Time(step));
     }
     trial::add_steps(&mut steps, &mut stream(seed, "upgrade", 0));
+    repeats::add_steps(&mut steps, &mut stream(seed, "repeats", 0));
     Story { stage: Stage::Clocks, seed, actions: steps.into_iter().map(Action::Clock).collect() }
 }
 
@@ -111,6 +129,7 @@ struct Player {
     room_age_ms: Option<u64>,
     /// Whether the upgrade's end was ordered or seen.
     is_finished: bool,
+    repeating: Option<repeats::Repeating>,
 }
 
 pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
@@ -120,6 +139,7 @@ pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
         last: 0,
         room_age_ms: Some(RETENTION_MS),
         is_finished: false,
+        repeating: None,
     };
     let mut lines = Vec::new();
     let mut play_all = || -> Checked {
@@ -195,6 +215,14 @@ impl Player {
             Step::Time(step) => return self.change_time(step).map(|()| Ending::Allowed),
             Step::FinishUpgrade => return self.finish_upgrade().map(|()| Ending::Allowed),
             Step::KeepRoom(days) => return self.keep_room(days),
+            Step::Repeat(hour) => return self.repeat_at(hour),
+            Step::SynchroniseUntil(day) => {
+                let step = TimeStep::Synchronise(day.saturating_sub(written_ms / DAY_MS));
+                if !self.time().permits(step) {
+                    return Ok(Ending::Avoided);
+                }
+                return self.take_step(Step::Time(step));
+            }
         };
         let seen_ms = due_ms.is_none().then_some(written_ms);
         let is_in_room = step == Step::SayInRoom;
@@ -205,6 +233,7 @@ impl Player {
 
     /// ann is away meanwhile, and returns with a new session.
     fn change_time(&mut self, step: TimeStep) -> Checked {
+        self.repeating.iter_mut().for_each(|repeating| repeating.allow(step));
         self.clients.hang_up("ann");
         self.clients.sessions.clear();
         self.clients.driver.change_time(step);
@@ -235,7 +264,7 @@ impl Player {
         let end = self.clients.driver.now() + ANSWER_LIMIT;
         loop {
             let history = self.history(0)?;
-            match self.compare(&history)?.or(self.compare_trial()?) {
+            match self.compare(&history)?.or(self.compare_trial()?).or(self.compare_repeats()?) {
                 None => return self.check_timestamps(&history),
                 Some(late) if self.clients.driver.now() > end => return Err(late),
                 Some(_) => self.clients.pause(REACTION)?,

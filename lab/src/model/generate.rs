@@ -53,6 +53,8 @@ const OWN: [Verb; 3] = [Verb::SetLanguage, Verb::SetTimedStatus, Verb::PutInSect
 /// These are woven into a finished history.
 const PREVIEWS: [Verb; 4] =
     [Verb::PostLink, Verb::PostBareLink, Verb::AddPreview, Verb::EnablePreviews];
+/// These are added to a finished history, after its upgrade may have ended.
+const CALENDAR: [Verb; 2] = [Verb::RepeatTimer, Verb::SetQuietWeek];
 
 /// A kind of action.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -100,6 +102,7 @@ impl Sort {
                     || MAIL.contains(&verb)
                     || OWN.contains(&verb)
                     || matches!(verb, Verb::Quote | Verb::ForwardCopy)
+                    || CALENDAR.contains(&verb)
                     || PREVIEWS.contains(&verb) =>
             {
                 (0, false)
@@ -203,6 +206,9 @@ fn draw_deeds(stage: Stage, seed: u64, focus: &[String]) -> Story {
         delay_previews(&mut actions, &mut stream(seed, "late previews", 0));
     }
     upgrade::add_finishes(&mut actions, stage, seed, focus);
+    if CALENDAR.into_iter().any(has) {
+        add_calendar(&mut actions, &mut stream(seed, "calendar", 0));
+    }
     Story { stage, seed, actions }
 }
 
@@ -232,6 +238,24 @@ fn delay_previews(actions: &mut Vec<Action>, rng: &mut Rng) {
             actions[position] = Action::Deed(who.clone(), Deed::PostBareLink(place, new));
             let later = actions.len().min(position + rng.usize(1..=4));
             actions.insert(later, Action::Deed(who, Deed::AddPreview(new, has_picture)));
+        }
+    }
+}
+
+/// Lets most timers repeat, also just before they fire, and gives quiet days to people who set a status. A seed keeps the rest of its history.
+fn add_calendar(actions: &mut Vec<Action>, rng: &mut Rng) {
+    for position in (0..actions.len()).rev() {
+        let Action::Deed(who, deed) = actions[position].clone() else { continue };
+        let (at, added) = match deed {
+            Deed::SetTimer(_, number) => (position + 1, Deed::RepeatTimer(number)),
+            Deed::FireTimer(number, _) => (position, Deed::RepeatTimer(number)),
+            Deed::SetStatus(version) | Deed::SetLanguage(version) => {
+                (position + 1, Deed::SetQuietWeek(version))
+            }
+            _ => continue,
+        };
+        if rng.bool() {
+            actions.insert(at, Action::Deed(who, added));
         }
     }
 }
@@ -413,6 +437,8 @@ impl Generator {
             Verb::Pin => Deed::Pin(old?, on),
             Verb::Save => Deed::Save(old?, on),
             Verb::MarkRead => Deed::MarkRead(room),
+            Verb::SetQuietWeek => Deed::SetQuietWeek(new),
+            Verb::RepeatTimer => Deed::RepeatTimer(*rng.choice(self.situation.chat.timers.keys())?),
             Verb::SetLanguage => Deed::SetLanguage(new),
             Verb::SetStatus => Deed::SetStatus(new),
             Verb::SetTimedStatus => Deed::SetTimedStatus(new, on),

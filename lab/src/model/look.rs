@@ -80,7 +80,7 @@ impl Look {
         let ways = questions
             .iter()
             .map(|it| it.0)
-            .chain([Way::Presence, Way::Language, Way::Sections])
+            .chain([Way::Presence, Way::Language, Way::QuietWeek, Way::Sections])
             .collect();
         let views = clients.sessions.keys().map(|it| (it.clone(), View::default())).collect();
         let (mut look, mut open) = (Self { views, ways, ..Self::default() }, VecDeque::new());
@@ -332,8 +332,7 @@ impl View {
                     self.add(way, &item["room_id"], Value::Null);
                 }
             }
-            Way::Timers => each(&content["timers"])
-                .for_each(|it| self.add(way, &it["id"], it["room_id"].clone())),
+            Way::Timers => each(&content["timers"]).for_each(|timer| self.add_timer(timer)),
             Way::Team => self.add_home(content),
             Way::Directory => {
                 for it in each(&content["rooms"]) {
@@ -378,7 +377,18 @@ impl View {
         }
     }
 
+    fn add_timer(&mut self, timer: &Value) {
+        self.add(Way::Timers, &timer["id"], timer["room_id"].clone());
+        if timer.get("repeat").is_some() {
+            self.items
+                .insert((Way::Timers, format!("{} repeats", text(&timer["id"]))), Value::Null);
+        }
+    }
+
     fn add_home(&mut self, home: &Value) {
+        if let Some(version) = home["card"]["quiet_week"]["days"][0][0].as_u64() {
+            self.items.insert((Way::QuietWeek, format!("v{version}")), Value::Null);
+        }
         each(&home["groups"][GROUP]).for_each(|member| self.add(Way::Team, member, GROUP.into()));
         if let Some(meeting) = home.get("meeting") {
             self.items.insert((Way::Team, "meeting".into()), meeting.clone());

@@ -92,8 +92,12 @@ impl Player {
         let makes_sense = match action {
             // Nothing answers a timer's message, so the model could not tell when it has crossed a cut.
             Action::Deed(_, Deed::FireTimer(..)) if !self.situation.is_whole() => false,
-            // The page offers this only after the upgrade, and a site on trial drops such a card.
-            Action::Deed(_, Deed::AddPreview(..)) if !self.situation.upgrade.is_finished() => false,
+            // A site on trial drops what such a deed makes.
+            Action::Deed(_, deed)
+                if deed.needs_upgrade() && !self.situation.upgrade.is_finished() =>
+            {
+                false
+            }
             Action::Deed(who, deed) => self.situation.chat.allows(who, deed) != Verdict::Undefined,
             Action::Event(event) => self.permits(event),
             Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => false,

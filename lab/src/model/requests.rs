@@ -80,6 +80,9 @@ fn profile_of(deed: &Deed) -> (&'static str, Value) {
     let status = |version, ms| json!({"status": format!("v{version}"), "status_lasts_ms": ms});
     let content = match deed {
         Deed::SetLanguage(version) => json!({"language": Setting::Language.text(*version)}),
+        Deed::SetQuietWeek(version) => {
+            json!({"quiet_week": {"days": [[version, version], [0, 0], [0, 0], [0, 0], [0, 0], [0, 0], [180, 181]], "zone": "UTC"}})
+        }
         Deed::SetStatus(version) => status(version, 0),
         Deed::SetTimedStatus(version, lasts) => status(version, if *lasts { LONG_MS } else { 1 }),
         Deed::PutInSection(room, number) => {
@@ -110,6 +113,12 @@ fn new_timer(who: &str, place: &str, number: usize) -> Value {
     json!({"kind": "set", "id": format!("t{number}"), "what": what, "at": FAR_MS, "text": "draft"})
 }
 
+/// The content of the TIMER that lets the timer `number` repeat. No simulated history lasts until that day.
+fn monthly(number: usize) -> Value {
+    let repeat = json!({"day_of_month": 28, "minute": 180, "zone": "UTC"});
+    json!({"kind": "change", "id": format!("t{number}"), "repeat": repeat})
+}
+
 /// The frame for `deed`. `target` is the CHAT of the message that it is about, for a quotation the answer to QUOTATION,
 /// and for a preview the number of its picture.
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
@@ -136,6 +145,7 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         Deed::Save(_, on) => ("MARK", json!({"mark": "saved", "index": index, "remove": !on})),
         Deed::MarkRead(_) => ("READ", json!({"until": 1_u64 << 50})),
         Deed::SetLanguage(_)
+        | Deed::SetQuietWeek(_)
         | Deed::SetStatus(_)
         | Deed::SetTimedStatus(..)
         | Deed::PutInSection(..) => profile_of(deed),
@@ -144,9 +154,10 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         Deed::EnablePreviews => ("TEAM", json!({"kind": "link_previews", "enabled": true})),
         Deed::SetTimer(place, number) => ("TIMER", new_timer(who, place, *number)),
         Deed::CancelTimer(it) => ("TIMER", json!({"kind": "cancel", "id": format!("t{it}")})),
+        Deed::RepeatTimer(number) => ("TIMER", monthly(*number)),
         Deed::FireTimer(it, new) => (
             "TIMER",
-            json!({"kind": "change", "id": format!("t{it}"), "at": PAST_MS, "text": text(new)}),
+            json!({"kind": "change", "id": format!("t{it}"), "at": PAST_MS + *new as u64, "text": text(new)}),
         ),
         Deed::SetGroup(members) => {
             ("TEAM", json!({"kind": "group", "name": GROUP, "members": members}))

@@ -215,6 +215,8 @@ impl fmt::Display for Deed {
             Self::Save(it, on) => write!(f, "{}saves m{it}", un(on)),
             Self::MarkRead(place) => write!(f, "marks {place} as read"),
             Self::SetTimer(place, it) => write!(f, "sets the timer t{it} for {place}"),
+            Self::RepeatTimer(number) => write!(f, "lets t{number} repeat"),
+            Self::SetQuietWeek(version) => write!(f, "sets the quiet days v{version}"),
             Self::CancelTimer(it) => write!(f, "cancels t{it}"),
             Self::FireTimer(it, new) => write!(f, "makes t{it} due, as m{new}"),
             Self::SetGroup(members) => write!(f, "makes {members:?} the group"),

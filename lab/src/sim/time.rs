@@ -222,6 +222,13 @@ impl TrueTime {
         self.now_ms + TOLERANCE_MS < due_ms && !self.was_wrong_for(TIMER_WAIT_MS, set_ms)
     }
 
+    /// The span in which the servers' time lies, once they must have noticed each wrong clock. That can take the longer wait.
+    pub(crate) fn steady_timers(&self) -> Option<Range<u64>> {
+        let wait_ms = if self.accepted_dates.is_empty() { TIMER_WAIT_MS } else { DELETION_WAIT_MS };
+        self.is_steady_for(wait_ms)
+            .then(|| self.now_ms.saturating_sub(TOLERANCE_MS)..self.now_ms + TOLERANCE_MS)
+    }
+
     /// Whether a message that was scheduled for `due_ms` must be posted.
     pub(crate) fn must_post(&self, due_ms: u64) -> bool {
         self.is_steady_for(TIMER_WAIT_MS) && self.now_ms > due_ms + TOLERANCE_MS

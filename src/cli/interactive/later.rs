@@ -92,14 +92,14 @@ impl TerminalClient {
             ("", _) => None,
             ("cancel", "") => Some(TimerRequest::Cancel { id }),
             ("move", _) if let (at, "") = self.when(rest)? => {
-                Some(TimerRequest::Change { id, at: Some(at), text: None })
+                Some(TimerRequest::Change { id, at: Some(at), text: None, repeat: None })
             }
             ("edit", _) => {
                 let TimerList { timers } = self.answer_to(timer(&TimerRequest::List))?;
                 let is_reminder =
                     timers.iter().any(|timer| timer.id == id && timer.room_id.is_empty());
                 let text = if is_reminder { rest.into() } else { text_only(rest, "sent later")? };
-                Some(TimerRequest::Change { id, at: None, text: Some(text) })
+                Some(TimerRequest::Change { id, at: None, text: Some(text), repeat: None })
             }
             _ => return Err("use /timers, or with cancel ID, move ID TIME or edit ID TEXT".into()),
         };
@@ -111,7 +111,8 @@ impl TerminalClient {
             self.window.lock().check_mentions(text, &edited.room_id);
         }
         for it in &timers {
-            let what = self.purpose(&it.room_id);
+            let rule = it.repeat.as_ref().map(|rule| format!(", {rule}")).unwrap_or_default();
+            let what = self.purpose(&it.room_id) + &rule;
             say!("* {}", plain(&format!("{}  {}  {what}: {}", it.id, shown(it.at), it.text)));
         }
         if timers.is_empty() {

@@ -5,7 +5,8 @@ use jiff::Zoned;
 use super::{TerminalClient, now};
 use crate::cli::command::Since;
 use crate::cli::window::Numbered;
-use crate::domain::content::home::{CardChange, Mark, Marking, Pin, QuietHours};
+use crate::domain::content::home::{CardChange, Mark, Marking, Pin};
+use crate::domain::content::quiet::QuietHours;
 use crate::domain::{Kind, Message};
 
 impl TerminalClient {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::bots::{BotCommand, BotCommands};
 use super::is_zero;
 use super::personal::{Section, SectionChange};
+use super::quiet::{QuietHours, QuietWeek};
 use crate::domain::emoji::LOGO;
 use crate::domain::{Index, TokenId};
 
@@ -65,16 +66,9 @@ pub(crate) struct Card {
     pub(crate) quiet_until: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quiet_hours: Option<QuietHours>,
-}
-
-/// The part of each day without notifications, in minutes after the local midnight. It may end on the next day.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct QuietHours {
-    pub(crate) from: u16,
-    pub(crate) to: u16,
-    /// Such as `Europe/Berlin`.
-    pub(crate) zone: String,
+    /// In place of `quiet_hours`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quiet_week: Option<Box<QuietWeek>>,
 }
 
 /// PROFILE: the parts of a [`Card`] that change, and the languages and sections, which only the account itself sees.
@@ -92,6 +86,9 @@ pub(crate) struct CardChange {
     pub(crate) quiet_until: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quiet_hours: Option<QuietHours>,
+    /// Each kind of quiet hours replaces the other one. This kind needs the rules of version 0.9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) quiet_week: Option<Box<QuietWeek>>,
     /// The tag of the language that the person has chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) language: Option<String>,

@@ -16,7 +16,7 @@ const TAG: &str = "+roundtable/notice=";
 /// With a longer tag, IRC clients would get none of the message's tags. The reminder then has only its text.
 const TAG_BYTES_MAX: usize = 3500;
 
-/// A `room` is written like `#plans` or `@bob`.
+/// A `room` is written like `#plans` or `@bob`. `ends_repeat` says that the message has repeated until now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "key", rename_all = "snake_case")]
 pub(crate) enum Notice {
@@ -26,21 +26,40 @@ pub(crate) enum Notice {
         reason: String,
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         values: BTreeMap<String, Value>,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        ends_repeat: bool,
     },
     /// The room of a scheduled message was not imported.
-    NotImported { room: String },
+    NotImported {
+        room: String,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        ends_repeat: bool,
+    },
     /// The recipient of a scheduled message was removed.
-    RecipientRemoved,
+    RecipientRemoved {
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        ends_repeat: bool,
+    },
     /// A scheduled message was sent, but its mentions have missed somebody.
     MissedMentions { room: String, missed: Vec<Missed> },
 }
 
 impl Notice {
     /// The notice of a message to `room` that has met this `refusal`.
-    pub(crate) fn not_sent(room: String, refusal: RefusedRequest) -> Self {
+    pub(crate) fn not_sent(room: String, refusal: RefusedRequest, ends_repeat: bool) -> Self {
         let english = (refusal.to_string(), BTreeMap::new());
         let (reason, values) = refusal.text.map_or(english, |text| (text.key, text.values));
-        Self::NotSent { room, reason, values }
+        Self::NotSent { room, reason, values, ends_repeat }
+    }
+
+    /// Whether the notice is about the last attempt of a repeating message.
+    pub(crate) fn ends_repeat(&self) -> bool {
+        match self {
+            Self::NotSent { ends_repeat, .. }
+            | Self::NotImported { ends_repeat, .. }
+            | Self::RecipientRemoved { ends_repeat } => *ends_repeat,
+            Self::MissedMentions { .. } => false,
+        }
     }
 
     /// Its tag: JSON without spaces and semicolons, in which each backslash is doubled, as IRC requires.
@@ -82,11 +101,12 @@ mod tests {
             serde_json::from_str(include_str!("../../../tests/notices.json")).unwrap();
         for case in cases {
             let notice: Notice = serde_json::from_value(case["notice"].clone()).unwrap();
-            let mut timer = Timer { text: "Hello".into(), ..Timer::default() };
+            let repeat = notice.ends_repeat().then(Box::default);
+            let mut timer = Timer { text: "Hello".into(), repeat, ..Timer::default() };
             match &notice {
-                Notice::NotSent { room, reason, .. } => timer.give_back(room, reason),
+                Notice::NotSent { room, reason, .. } => _ = timer.give_back(room, reason),
                 Notice::NotImported { .. } => timer.give_back_unimported("plans".into()),
-                Notice::RecipientRemoved => timer.give_back_for_removed(),
+                Notice::RecipientRemoved { .. } => timer.give_back_for_removed(),
                 Notice::MissedMentions { room, missed } => {
                     timer.text = missed_in_english(room, missed);
                 }
@@ -99,6 +119,9 @@ mod tests {
             assert_eq!(text.client_tags().count(), 1);
             assert_eq!(without_notice(text.to_string()), "a");
         }
-        assert_eq!(Notice::NotImported { room: "x".repeat(TAG_BYTES_MAX) }.to_tag(), None);
+        assert_eq!(
+            Notice::NotImported { room: "x".repeat(TAG_BYTES_MAX), ends_repeat: false }.to_tag(),
+            None
+        );
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::quiet::{QuietHours, QuietWeek};
 /// The longest status, in bytes.
 pub(crate) const STATUS_BYTES_MAX: usize = 200;
 /// The longest time for which a status with an end lasts.
@@ -88,6 +89,11 @@ pub(crate) struct Personal {
     pub(crate) timed_status: Option<TimedStatus>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) sections: Vec<Section>,
+    /// Both kinds of quiet hours are imported under the rules of version 0.9.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quiet_hours: Option<QuietHours>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quiet_week: Option<Box<QuietWeek>>,
 }
 
 impl Personal {
@@ -112,6 +118,8 @@ impl Personal {
                 is_line(&status.text, STATUS_BYTES_MAX)
                     && status.until_ms.saturating_sub(status.set_ms) <= STATUS_MS_MAX
             })
+            && self.quiet_hours.as_ref().is_none_or(QuietHours::is_valid)
+            && self.quiet_week.as_deref().is_none_or(QuietWeek::is_valid)
             && self.sections.len() == ids.len().min(SECTIONS_MAX)
             && self.sections.iter().all(is_section)
             && rooms().count() == rooms().collect::<BTreeSet<_>>().len().min(SECTION_ROOMS_MAX)

@@ -6,6 +6,7 @@ use super::is_zero;
 use super::link_preview::LinkPreview;
 use super::notice::Notice;
 use super::quotation::Reference;
+use super::repeat::Repeat;
 use crate::domain::refusal_text::{RefusalText, text};
 
 const TEXT_BYTES_MAX: usize = 16_000;
@@ -35,6 +36,12 @@ pub(crate) struct Timer {
     /// What `text` says, if a server has written it under the rules of version 0.9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) notice: Option<Box<Notice>>,
+    /// The times after `at`. Needs the rules of version 0.9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) repeat: Option<Box<Repeat>>,
+    /// When `at` of a repeating timer was chosen. 0 from its firing until the leader has chosen the next time.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) planned_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,11 +63,23 @@ pub(crate) enum TimerRequest {
         at: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         text: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        repeat: Option<Box<Repeat>>,
     },
     Cancel {
         id: String,
     },
     List,
+    /// Asks for the next times of a rule.
+    Times {
+        repeat: Box<Repeat>,
+    },
+}
+
+/// The answer to [`TimerRequest::Times`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct NextTimes {
+    pub(crate) times: Vec<u64>,
 }
 
 /// The answer to [`TimerRequest::List`], the earliest first.
@@ -81,6 +100,18 @@ impl TimerRequest {
         matches!(self, Self::Set(Timer { quote: Some(_), .. }))
     }
 
+    /// The rule that the request names, unless that ends a repetition.
+    pub(crate) fn repeat(&self) -> Option<&Repeat> {
+        match self {
+            Self::Set(timer) => timer.repeat.as_deref(),
+            Self::Change { repeat, .. } => {
+                repeat.as_deref().filter(|rule| **rule != Repeat::default())
+            }
+            Self::Times { repeat } => Some(repeat),
+            Self::Cancel { .. } | Self::List => None,
+        }
+    }
+
     /// The card of the timer that it sets.
     pub(crate) fn link_preview(&self) -> Option<&LinkPreview> {
         if let Self::Set(timer) = self { timer.link_preview.as_deref() } else { None }
@@ -90,9 +121,9 @@ impl TimerRequest {
     pub(crate) fn fault(&self) -> Option<RefusalText> {
         let (id, at, text) = match self {
             Self::Set(it) => (&it.id, Some(it.at), Some(&it.text)),
-            Self::Change { id, at, text } => (id, *at, text.as_ref()),
+            Self::Change { id, at, text, .. } => (id, *at, text.as_ref()),
             Self::Cancel { id } => (id, None, None),
-            Self::List => return None,
+            Self::List | Self::Times { .. } => return None,
         };
         let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_".contains(it);
         if !(1..=64).contains(&id.len()) || !id.chars().all(is_plain) {
@@ -119,21 +150,29 @@ impl Timer {
         self.text.len() + self.link_preview.as_deref().map_or(0, LinkPreview::bytes)
     }
 
-    /// Makes a message that cannot go to `place` a reminder, so that its text is not lost.
-    pub(crate) fn give_back(&mut self, place: &str, reason: &str) {
-        self.text = format!("Not sent to {place}: {reason}.\n\n{}", self.text);
-        (self.what, self.room_id) = Default::default();
+    /// Whether the timer repeats, and waits for its next time to be chosen.
+    pub(crate) fn is_spent(&self) -> bool {
+        self.repeat.is_some() && self.planned_ms == 0
+    }
+
+    /// Makes a message that cannot go to `place` a single reminder, so that its text is not lost. Returns whether it has repeated.
+    pub(crate) fn give_back(&mut self, place: &str, reason: &str) -> bool {
+        let ends_repeat = self.repeat.take().is_some();
+        let end = if ends_repeat { " The message will not be repeated." } else { "" };
+        self.text = format!("Not sent to {place}: {reason}.{end}\n\n{}", self.text);
+        (self.what, self.room_id, self.planned_ms) = Default::default();
+        ends_repeat
     }
 
     /// The same for a message to `room`, which an import has left out.
     pub(crate) fn give_back_unimported(&mut self, room: String) {
-        self.give_back(&room, "it was not imported");
-        self.notice = Some(Notice::NotImported { room }.into());
+        let ends_repeat = self.give_back(&room, "it was not imported");
+        self.notice = Some(Notice::NotImported { room, ends_repeat }.into());
     }
 
     /// The same for a message to an account that was removed.
     pub(crate) fn give_back_for_removed(&mut self) {
-        self.give_back("a former colleague", "the account was removed");
-        self.notice = Some(Notice::RecipientRemoved.into());
+        let ends_repeat = self.give_back("a former colleague", "the account was removed");
+        self.notice = Some(Notice::RecipientRemoved { ends_repeat }.into());
     }
 }

@@ -163,6 +163,7 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "Resume" => rewrite::<content::membership::Resume>(content),
         "Resumed" => rewrite::<content::membership::Resumed>(content),
         "TimerRequest" => rewrite::<content::timer::TimerRequest>(content),
+        "NextTimes" => rewrite::<content::timer::NextTimes>(content),
         "TimerList" => rewrite::<content::timer::TimerList>(content),
         "Pin" => rewrite::<content::home::Pin>(content),
         "Mark" => rewrite::<content::home::Mark>(content),

@@ -21,7 +21,12 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let TimerList { timers } = content_of(&bot.ask(request(&TimerRequest::List))?)?;
     let shown = timers.into_iter().map(|it| {
         let room = Some(it.room_id).filter(|it| !it.is_empty());
-        json!({ "id": it.id, "at": view::time(it.at), "text": it.text, "room": room })
+        let mut shown =
+            json!({ "id": it.id, "at": view::time(it.at), "text": it.text, "room": room });
+        if let Some(repeat) = it.repeat {
+            shown["repeat"] = json!(repeat);
+        }
+        shown
     });
     Ok(json(200, &json!({ "timers": shown.collect::<Vec<_>>() })).into())
 }

@@ -221,9 +221,8 @@ impl ReplicatedStorage {
             C::Mark(mark) => {
                 self.of_account(entry, |state, _| state.edit_marks().mark(entry, mark))
             }
-            C::Timer(change) => self.of_account(entry, |state, _| {
-                state.marks.change_timer(entry, change, state.now.ms)
-            }),
+            C::Timer(change) => self
+                .of_account(entry, |state, _| state.marks.change_timer(entry, change, state.now)),
             C::Delivered(delivered) => {
                 self.of_account(entry, |state, id| state.people.note_delivered(user, delivered, id))
             }

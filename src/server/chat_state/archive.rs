@@ -125,6 +125,8 @@ impl Archivist<'_> {
             status: account.card.as_ref().map(|card| card.status.clone()).unwrap_or_default(),
             timed_status: timed_status.filter(|status| self.0.now.removal_ms() < status.until_ms),
             sections: self.0.rights().readable_sections(id),
+            quiet_hours: account.card.as_ref().and_then(|card| card.quiet_hours.clone()),
+            quiet_week: account.card.as_ref().and_then(|card| card.quiet_week.clone()),
         }
     }
 

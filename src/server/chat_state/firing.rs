@@ -3,13 +3,17 @@
 //! The leader appends an ordinary CHAT for each timer that is due. Applying it removes the timer, so the same entry of the next leader
 //! does nothing, and neither does one that a change has overtaken. Then it is judged like any message of its owner. If it is refused, it
 //! comes back as a reminder. A reminder is a message in the conversation of its owner with itself.
+//!
+//! A timer that [repeats](super::repeating) stays, until one of its messages is refused.
 
+use super::repeating::plan_of;
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::{V0_6, V0_9};
-use super::{Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
+use super::{Change, Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
 use crate::domain::content::link_preview::with_preview;
 use crate::domain::content::notice::{Notice, missed_in_english};
 use crate::domain::content::quotation::Reference;
+use crate::domain::content::repeat::Repeat;
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::{conversation, partner};
@@ -17,7 +21,7 @@ use crate::domain::timestamp::AHEAD_MS_MAX;
 use crate::domain::{ChatText, Kind, Message};
 
 /// The session of these entries. Those of clients are hashes.
-const TIMER_SESSION: &str = "timer";
+pub(super) const TIMER_SESSION: &str = "timer";
 
 /// Whether a timer has sent `entry`.
 pub(super) fn is_fired(entry: &Message) -> bool {
@@ -33,16 +37,23 @@ fn reminder_tags(timer: &Timer) -> String {
     notice.map_or_else(|| ChatText::REMINDER.into(), |tag| format!("{};{tag}", ChatText::REMINDER))
 }
 
+/// What the id of each message of `timer` begins with.
+fn stem_of(user: &str, timer: &Timer) -> String {
+    let hash = hash_of(&[format!("{user} {} {}", timer.id, timer.set_ms).as_bytes()]);
+    format!("timer-{}", hex::encode(&hash[..8]))
+}
+
 /// Its id is the same at each site, and after a restore.
 fn chat_of(user: &str, timer: &Timer) -> Message {
-    let hash = hash_of(&[format!("{user} {} {}", timer.id, timer.set_ms).as_bytes()]);
+    let stem = stem_of(user, timer);
+    let id = if timer.repeat.is_some() { format!("{stem}-{}", timer.at) } else { stem };
     let (room_id, tags) = match &*timer.room_id {
         "" => (conversation(user, user), reminder_tags(timer)),
         room_id => (room_id.into(), String::new()),
     };
     let text = ChatText { tags: &tags, text: &timer.text, ..ChatText::default() }.to_string();
     let text = with_preview(&text, timer.link_preview.as_deref());
-    let chat = Message::of(Kind::Chat, user).with_id(format!("timer-{}", hex::encode(&hash[..8])));
+    let chat = Message::of(Kind::Chat, user).with_id(id);
     let chat = Message {
         session: Some(TIMER_SESSION.into()),
         content: text.as_str().into(),
@@ -68,20 +79,24 @@ impl Overview<'_> {
                 let due = marks.timers(user).iter().take_while(move |timer| {
                     timer.at <= now_ms && (now.has_rules(V0_9) || !waits(user, timer))
                 });
-                due.filter(move |timer| !waits(user, timer)).map(|timer| chat_of(user, timer))
+                due.filter_map(move |timer| match timer.is_spent() {
+                    true => Some(plan_of(user, timer, now_ms)),
+                    false => (!waits(user, timer)).then(|| chat_of(user, timer)),
+                })
             },
         )
     }
 }
 
 impl MarkEditor<'_> {
-    /// Removes the timer for which the leader has appended `entry`. Returns whether its message is to be sent.
+    /// Removes or spends the timer for which the leader has appended `entry`. Returns whether its message is to be sent.
     fn take_timer(&mut self, entry: &Message) -> bool {
         let Message { sender_id: user, message_id, room_id, content, .. } = entry;
         let is_sent = |timer: &Timer| {
             let chat = chat_of(user, timer);
-            (&chat.message_id, &chat.room_id, chat.content.text())
-                == (message_id, room_id, content.text())
+            !timer.is_spent()
+                && (&chat.message_id, &chat.room_id, chat.content.text())
+                    == (message_id, room_id, content.text())
         };
         let timers = self.marks.timers(user);
         let candidates = if self.now.has_rules(V0_9) { timers.len() } else { 1 };
@@ -91,7 +106,10 @@ impl MarkEditor<'_> {
             return false;
         };
         let mut rest = timers.to_vec();
-        rest.remove(position);
+        match rest[position].repeat {
+            Some(_) => rest[position].planned_ms = 0,
+            None => _ = rest.remove(position),
+        }
         self.marks.set_timers(user, rest);
         // A restored site has got the message back from the others.
         let sent = self.messages.find(room_id, Key::Id { user, message_id });
@@ -117,16 +135,33 @@ impl MarkEditor<'_> {
         }
     }
 
-    /// If a timer has sent `entry` and it was refused, its owner is reminded of that now.
+    /// Removes the repeating timer that has sent `entry`, if there is one. Returns its rule.
+    fn end_repeat(&mut self, entry: &Message) -> Option<Box<Repeat>> {
+        let user = &entry.sender_id;
+        let position = self.marks.timers(user).iter().position(|timer| {
+            timer.repeat.is_some() && entry.message_id.starts_with(&stem_of(user, timer))
+        })?;
+        let mut rest = self.marks.timers(user).to_vec();
+        let ended = rest.remove(position);
+        self.marks.set_timers(user, rest);
+        ended.repeat
+    }
+
+    /// If a timer has sent `entry` and it was refused, the timer ends, and its owner is reminded of that now.
     pub(super) fn give_back(&mut self, entry: &Message, refusal: Option<Denial>) {
         let Message { sender_id: user, room_id, .. } = entry;
-        let is_owed = is_fired(entry) && !is_reminder(entry) && self.people.has_account(user);
-        let Some(refusal) = refusal.filter(|_| is_owed) else { return };
+        let Some(refusal) = refusal.filter(|_| is_fired(entry)) else { return };
+        let repeat = self.end_repeat(entry);
+        if is_reminder(entry) || !self.people.has_account(user) {
+            return;
+        }
         let mut timer = self.due_reminder(entry, ChatText::parse(entry.content.text()).text.into());
         timer.quote = Reference::sent_in(entry.content.text()).and_then(Result::ok);
         let (room, refusal) = (self.place_for(user, room_id), refusal.of(entry));
-        timer.give_back(&room, &refusal.to_string());
-        timer.notice = self.now.has_rules(V0_9).then(|| Notice::not_sent(room, refusal).into());
+        timer.repeat = repeat;
+        let ends_repeat = timer.give_back(&room, &refusal.to_string());
+        timer.notice =
+            self.now.has_rules(V0_9).then(|| Notice::not_sent(room, refusal, ends_repeat).into());
         self.marks.add_timer(user, timer);
     }
 
@@ -166,6 +201,9 @@ impl MarkEditor<'_> {
 impl ReplicatedStorage {
     /// Applies an entry that [is fired](is_fired).
     pub(super) fn fire(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+        if let Change::Timer(plan) = entry.change() {
+            return self.marks.plan_timer(entry, plan, self.now);
+        }
         if !self.edit_marks().take_timer(entry) {
             return Effect::Nothing;
         }

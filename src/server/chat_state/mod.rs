@@ -66,6 +66,7 @@ mod reach;
 mod refusals;
 mod relation;
 mod released;
+pub(crate) mod repeating;
 mod resolver;
 pub(crate) mod retention;
 pub(crate) mod rights;

@@ -41,9 +41,12 @@ pub(crate) const TRIAL_OVER_ID: &str = "trial-over";
 /// The rules of this program's own version.
 pub(crate) const NEWEST: RulesVersion = V0_9;
 /// What a chat lacks until the [`NEWEST`] rules are in force, for operators and admins.
-pub(crate) const HELD_BACK: [&str; 2] = [
+pub(crate) const HELD_BACK: [&str; 5] = [
     sentence!("rooms that keep their messages longer than the chat"),
     sentence!("read markers that stay exact after a clock is corrected"),
+    sentence!("previews of links that follow their message"),
+    sentence!("repeating reminders and messages"),
+    sentence!("quiet hours that differ by weekday"),
 ];
 
 /// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.

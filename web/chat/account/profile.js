@@ -4,8 +4,9 @@ import { Sheet, button, choice, form, hint, labelled } from "../widgets/dialog.j
 import { limitBytes } from "../widgets/byte_limit.js";
 import { element } from "../widgets/dom.js";
 import { dress } from "../widgets/faces.js";
-import { home, minuteOf, statusTextOf } from "../model/home.js";
+import { home, statusTextOf } from "../model/home.js";
 import { people } from "../model/people.js";
+import { hoursForm } from "./quiet_hours.js";
 import { endFields } from "./status_end.js";
 import { displayNameIn } from "./user_name.js";
 import { squareOf } from "../files/pictures.js";
@@ -75,25 +76,6 @@ function pauseForm() {
   });
   made.lastElementChild?.append(inWords(home.card.quiet_until));
   return made;
-}
-
-function hoursForm() {
-  const own = new Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const hours = home.card.quiet_hours ?? { from: 22 * 60, to: 7 * 60, zone: own };
-  /** @type {(name: "from" | "to") => HTMLInputElement} */
-  const time = (name) => element("input", { name, type: "time", required: true, valueAsNumber: hours[name] * 60_000 });
-  const [from, to] = [time("from"), time("to")];
-  const zones = [own, hours.zone, ...Intl.supportedValuesOf("timeZone")].map((name) => [name, name.replaceAll("_", " ")]);
-  const zone = choice("zone", Object.fromEntries(zones), hours.zone);
-  const days = choice("days", { no: t("Off"), all: t("Every day") }, home.card.quiet_hours ? "all" : "no");
-  from.oninput = to.oninput = () => Object.assign(days, { value: "all" });
-  const fields = [labelled(t("Quiet hours"), days), labelled(t("Time zone"), zone), labelled(tc("time of day", "From"), from), labelled(tc("time of day", "Until"), to)];
-  return form({ name: "hours", verb: t("Save") }, fields, async () => {
-    const isOn = days.value === "all";
-    if (isOn && from.value === to.value) throw new Error(t("Choose two different times."));
-    await ask("PROFILE", { quiet_hours: isOn ? { from: minuteOf(from.value), to: minuteOf(to.value), zone: zone.value } : {} });
-    return isOn ? t("The quiet hours are saved.") : t("You have no quiet hours.");
-  });
 }
 
 export function showQuietTimes() {

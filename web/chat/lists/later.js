@@ -13,7 +13,9 @@ import { follow, titleOf } from "../shell/navigation.js";
 import { t } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
+import { repeatInWords } from "../text/week.js";
 import { confirmed } from "../widgets/dialog.js";
+import { element } from "../widgets/dom.js";
 import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
 
@@ -31,9 +33,12 @@ async function subjectOf({ text, room_id: room, quote: reference }) {
 function timerEntry(timer) {
   const { id, at, text, room_id: room } = timer;
   const label = `${shortTime(at)} · ${room ? t("To {{room}}", { room: isolated(titleOf(room)) }) : t("Reminder")}`;
-  const cancel = async () => (!room || (await confirmed(t("Delete this message before it is sent?"), t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
+  const question = timer.repeat ? t("Delete this with all its repetitions?") : room && t("Delete this message before it is sent?");
+  const cancel = async () => (!question || (await confirmed(question, t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
-  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, drafted(withQuote(timer.quote, room ? text : asReminder(text, timer.notice))));
+  const words = drafted(withQuote(timer.quote, room ? text : asReminder(text, timer.notice)));
+  const body = timer.repeat ? element("div", {}, words, element("p", { className: "hint rule" }, repeatInWords(timer.repeat))) : words;
+  return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, body);
 }
 
 /** @param {Chat} said */

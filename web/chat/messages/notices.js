@@ -42,7 +42,7 @@ function messageReminder(text) {
 /**
  * `Missed` in src/domain/content/reach.rs, and `Notice` in src/domain/content/notice.rs.
  * @typedef {{mention: string, why?: string, users: string[]}} Missed
- * @typedef {{key: string, room?: string, reason?: string, values?: import("../text/language.js").Values, missed?: Missed[]}} Keyed
+ * @typedef {{key: string, room?: string, reason?: string, values?: import("../text/language.js").Values, missed?: Missed[], ends_repeat?: boolean}} Keyed
  */
 
 /** @param {Missed} missed @returns {string | undefined} */
@@ -81,7 +81,8 @@ function keyedNotice(keyed, text) {
     return lines.includes(undefined) ? undefined : whole([t("Your scheduled message was sent to {{room}}, but:", { room }), ...lines].join("\n• "));
   }
   const [sentence, end] = [unsentSentence(keyed), text.indexOf("\n\n")];
-  return sentence && end >= 0 ? { words: text.slice(end + 2), around: (words) => [`${sentence}\n\n`, words] } : undefined;
+  const head = keyed.ends_repeat ? `${sentence} ${t("The message will not be repeated.")}` : sentence;
+  return sentence && end >= 0 ? { words: text.slice(end + 2), around: (words) => [`${head}\n\n`, words] } : undefined;
 }
 
 const OLD_CAUSES = new Map([["you are its only member", "no_other_member"], ["the message mentions too many people", "too_many"], ["not in the room", "not_in_room"], ["the account is disabled", "disabled"]]);
@@ -97,9 +98,10 @@ function oldMissed(line) {
 function oldKeyed(text) {
   const [head, sentTo] = /^Your scheduled message was sent to ([#@].+), but:\n/.exec(text) ?? [];
   if (head) return { key: "missed_mentions", room: sentTo, missed: text.slice(head.length).split("\n").map(oldMissed) };
-  const [, room, reason] = /^Not sent to (.+?): (.+)\.\n\n/.exec(text) ?? [];
-  if (room === "a former colleague" && reason === "the account was removed") return { key: "recipient_removed" };
-  return room ? { key: reason === "it was not imported" ? "not_imported" : "not_sent", room, reason } : undefined;
+  const [, room, reason, end] = /^Not sent to (.+?): (.+?)\.( The message will not be repeated\.)?\n\n/.exec(text) ?? [];
+  const ends_repeat = Boolean(end);
+  if (room === "a former colleague" && reason === "the account was removed") return { key: "recipient_removed", ends_repeat };
+  return room ? { key: reason === "it was not imported" ? "not_imported" : "not_sent", room, reason, ends_repeat } : undefined;
 }
 
 /** A reminder that a server has written. @param {string} text with its tags @param {string} words @returns {Notice | undefined} */

@@ -1,5 +1,6 @@
 // The dialog that sets or changes a reminder, or a message for later.
 
+import { home } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { chatNow } from "../session/chat_time.js";
@@ -10,6 +11,7 @@ import { withEmoji } from "../text/emoji.js";
 import { t, tc } from "../text/language.js";
 import { MORNING_HOUR } from "../text/reminders.js";
 import { localTime, shortTime } from "../text/times.js";
+import { offer } from "../widgets/calendar_fields.js";
 import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { suggest } from "../widgets/suggestions.js";
@@ -21,8 +23,9 @@ import { settleNames, userNames } from "./naming.js";
 import { noticeOf, translatedWordsOf } from "./notices.js";
 import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
+import { RepeatFields } from "./repeat_fields.js";
 
-/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, repeat?: import("../text/week.js").Repeat, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -71,8 +74,37 @@ function timeFields(at, usual) {
   return { fields: [labelled(t("When"), when), labelled(t("Date and time"), time)], chosen: () => ms };
 }
 
+/**
+ * The fields for one time, and for a repetition in their place.
+ * @param {Timer} timer
+ * @returns {{fields: HTMLElement[], chosen: () => Promise<{at: number, repeat?: object}>}}
+ */
+function scheduleFields({ at, room_id: room, repeat }) {
+  const single = timeFields(at, room ? "Tomorrow morning" : "In an hour");
+  const periods = { "": tc("repetition", "Never"), weekly: t("On chosen weekdays"), monthly: t("Every month") };
+  const period = choice("period", periods, repeat ? (repeat.weekdays ? "weekly" : "monthly") : "");
+  /** Its list of time zones is long, so it waits for its first use. @type {RepeatFields | undefined} */
+  let rule;
+  const place = element("div", { className: "repeat-place" });
+  const follow = () => {
+    rule ??= new RepeatFields(repeat, new Date(single.chosen()));
+    place.append(rule.node);
+    rule.show(period.value);
+    for (const part of single.fields) offer(part, period.value === "");
+  };
+  period.oninput = follow;
+  if (repeat) follow();
+  const chosen = async () => {
+    // An empty rule ends a repetition.
+    if (!rule || !period.value) return { at: single.chosen(), repeat: repeat && {} };
+    const next = await rule.chosen();
+    return { at: next.times[0], repeat: next.repeat };
+  };
+  return { fields: home.hasRules0_9 ? [labelled(t("Repeat"), period), ...single.fields, place] : single.fields, chosen };
+}
+
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
-export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room, quote, link_preview, notice, isTyped, isOutdated }, done) {
+export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room, quote, link_preview, notice, repeat, isTyped, isOutdated }, done) {
   const text = quote && stored === FORWARDED ? "" : stored;
   // A notice is shown translated, and is stored in English unless the user changes it.
   const shown = noticeOf(asReminder(text, notice)) && !room && !isTyped ? translatedWordsOf(asReminder(text, notice)).replace(/[\u2068\u2069]/g, "") : text;
@@ -84,14 +116,15 @@ export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room
   if (value === stored) mentions.typed.restore(typedSigns);
   if (room) suggest(words, userNames);
   if (isTyped) unsaved.add(words);
-  const { fields, chosen } = timeFields(at, room ? "Tomorrow morning" : "In an hour");
+  const { fields, chosen } = scheduleFields({ at, room_id: room, repeat, text });
   const save = async () => {
     if (room && !isCommand(words.value) && !(await settleNames(mentions))) throw new Error(t("Nothing was sent, because a name is unclear."));
+    const schedule = await chosen();
     if (isOutdated?.()) throw new Error(t("Another tab has changed or sent this draft. Close this dialog to see what is left."));
-    if (chosen() < chatNow() - MINUTE_MS) throw new Error(t("This time has passed."));
+    if (schedule.at < chatNow() - MINUTE_MS) throw new Error(t("This time has passed."));
     const line = withoutEmptyItem(!room && words.value === value ? text : mentions.wire).trimEnd() || (quote ? FORWARDED : "");
     if (room && quote && words.value !== value) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
-    const wish = { at: chosen(), text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
+    const wish = { ...schedule, text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, link_preview, ...wish }, room);
     sheet.dialog.close();

@@ -9,7 +9,8 @@ import { GROUPS } from "../text/text.js";
 
 /**
  * @typedef {{from: number, to: number, zone: string}} Hours in minutes after midnight
- * @typedef {{status?: string, status_until?: number, photo?: number, quiet_until?: number, quiet_hours?: Hours}} Card
+ * @typedef {{days: number[][], zone: string}} Week with `from` and `to` of each day from Monday on
+ * @typedef {{status?: string, status_until?: number, photo?: number, quiet_until?: number, quiet_hours?: Hours, quiet_week?: Week}} Card
  * @typedef {{id: string, name: string, collapsed?: boolean, rooms?: string[]}} Section
  */
 
@@ -94,26 +95,31 @@ export const teamName = () => home.team || "Roundtable";
 /** By time zone. @type {Map<string, Intl.DateTimeFormat>} */
 const clocks = new Map();
 
-/** @param {string} timeZone @returns {number} the minutes since its midnight; NaN if this browser does not know it */
-function minuteIn(timeZone) {
+const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+
+/** @param {string} timeZone @returns {number[]} the days since its Monday, and the minutes since its midnight; none if this browser does not know it */
+function timeIn(timeZone) {
   try {
-    const clock = clocks.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, hourCycle: "h23", timeStyle: "short" });
+    const clock = clocks.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, hourCycle: "h23", weekday: "short", hour: "numeric", minute: "numeric" });
     clocks.set(timeZone, clock);
-    return minuteOf(clock.format(chatNow()));
+    const { weekday, hour, minute } = Object.fromEntries(clock.formatToParts(chatNow()).map(({ type, value }) => [type, value]));
+    return [WEEKDAYS.indexOf(weekday), Number(hour) * 60 + Number(minute)];
   } catch {
-    return NaN;
+    return [];
   }
 }
 
 /** @param {string} time such as 22:30 */
 export const minuteOf = (time) => time.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
 
-/** Whether its owner wants no notification now, as in src/server/chat_state/people.rs. @param {Card} card */
-export function isQuiet({ quiet_until: until = 0, quiet_hours: hours }) {
+/** Whether its owner wants no notification now, as in src/domain/content/quiet.rs. @param {Card} card */
+export function isQuiet({ quiet_until: until = 0, quiet_hours: hours, quiet_week: week }) {
   if (chatNow() < until) return true;
-  if (!hours) return false;
-  const now = minuteIn(hours.zone);
-  return hours.from < hours.to ? now >= hours.from && now < hours.to : now >= hours.from || now < hours.to;
+  const zone = (week ?? hours)?.zone;
+  const [day, now] = zone ? timeIn(zone) : [];
+  if (now === undefined) return false;
+  const [from, to] = week?.days[day] ?? [hours?.from ?? 0, hours?.to ?? 0];
+  return from <= to ? now >= from && now < to : now >= from || now < to;
 }
 
 /** @param {string} name @returns {Card} */

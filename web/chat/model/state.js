@@ -59,7 +59,7 @@ export function askOver(connection, type, content, room) {
   const needed = IN_ROOM.includes(type) && session?.isIn(room) ? room : undefined;
   return new Promise((resolve, reject) => {
     const asker = { resolve, reject };
-    connection?.do(CHANGES.includes(type) && content?.kind !== "list" ? session.submit(message, needed, asker) : session.inquire(message, asker));
+    connection?.do(CHANGES.includes(type) && !["list", "times"].includes(content?.kind) ? session.submit(message, needed, asker) : session.inquire(message, asker));
   });
 }
 

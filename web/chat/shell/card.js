@@ -19,7 +19,7 @@ export const drawCard = () => draw?.();
 
 /** The servers know a time zone only from the quiet hours. @param {string} name */
 function localTimeOf(name) {
-  const timeZone = cardOf(name).quiet_hours?.zone;
+  const timeZone = (cardOf(name).quiet_week ?? cardOf(name).quiet_hours)?.zone;
   try {
     return timeZone ? t("{{time}} local time", { time: new Date().toLocaleTimeString(language.locale, { timeZone, timeStyle: "short" }) }) : "";
   } catch {

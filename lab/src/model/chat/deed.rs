@@ -42,6 +42,8 @@ pub(crate) enum Deed {
     PutInSection(Place, Number),
     SetTimer(Place, Number),
     CancelTimer(Number),
+    /// Lets the timer repeat each month.
+    RepeatTimer(Number),
     /// The timer, and the message that it becomes.
     FireTimer(Number, Number),
     SetGroup(BTreeSet<Name>),
@@ -65,6 +67,7 @@ pub(crate) enum Deed {
     InviteByMail(Name, Number),
     RemoveAddress,
     SetLanguage(Number),
+    SetQuietWeek(Number),
     RequireFactor(Name, bool),
     AddEmoji(Name, bool),
 }
@@ -164,7 +167,14 @@ impl Deed {
                     | Self::PutInSection(..)
                     | Self::SetTimer(..)
                     | Self::CancelTimer(_)
+                    | Self::RepeatTimer(_)
+                    | Self::SetQuietWeek(_)
             )
+    }
+
+    /// Whether the page offers it only after the upgrade to 0.9 is finished.
+    pub(crate) fn needs_upgrade(&self) -> bool {
+        matches!(self, Self::AddPreview(..) | Self::RepeatTimer(_) | Self::SetQuietWeek(_))
     }
 
     /// Taking a right away is never dropped for another change.

@@ -14,6 +14,7 @@ pub(crate) struct Timer {
     /// For a reminder, the conversation of its owner with itself.
     pub(crate) place: Place,
     pub(crate) promise: Promise,
+    pub(crate) repeats: bool,
 }
 
 pub(crate) fn meeting_of(version: Number) -> String {
@@ -42,9 +43,21 @@ impl Chat {
             Deed::SetTimer(place, number) => {
                 self.timers.insert(
                     *number,
-                    Timer { by: who.into(), place: place.clone(), promise: Promise::Must },
+                    Timer {
+                        by: who.into(),
+                        place: place.clone(),
+                        promise: Promise::Must,
+                        repeats: false,
+                    },
                 );
             }
+            Deed::RepeatTimer(number) => {
+                self.timers.entry(*number).and_modify(|timer| timer.repeats = true);
+            }
+            // A repeating timer ends only when its message comes back.
+            Deed::FireTimer(number, _)
+                if self.timers[number].repeats
+                    && self.destination(*number) == self.timers[number].place => {}
             Deed::CancelTimer(number) | Deed::FireTimer(number, _) => {
                 _ = self.timers.remove(number);
             }
@@ -56,7 +69,7 @@ impl Chat {
                 for it in
                     self.timers.values_mut().filter(|it| it.place == conversation(&it.by, name))
                 {
-                    it.place = conversation(&it.by, &it.by);
+                    (it.place, it.repeats) = (conversation(&it.by, &it.by), false);
                 }
             }
             _ => {}
@@ -70,16 +83,21 @@ impl Chat {
             if self.people.get(&timer.by).is_some_and(|it| it.home == site)
                 && present.get(number) != backup.timers.get(number)
             {
-                self.timers.insert(*number, Timer { promise: Promise::May, ..timer.clone() });
+                let repeats =
+                    timer.repeats || backup.timers.get(number).is_some_and(|then| then.repeats);
+                self.timers
+                    .insert(*number, Timer { promise: Promise::May, repeats, ..timer.clone() });
             }
         }
     }
 
     /// What an account that can log in sees of all this.
     pub(super) fn sight_of_timers_and_team(&self, who: &str) -> Sight {
-        let timers = self.timers.iter().filter(|it| it.1.by == who).map(|(number, it)| {
-            let room = Some(&it.place).filter(|it| **it != conversation(who, who));
-            ((Way::Timers, format!("t{number}")), (it.promise, json!(room)))
+        let timers = self.timers.iter().filter(|it| it.1.by == who).flat_map(|(number, timer)| {
+            let room = Some(&timer.place).filter(|place| **place != conversation(who, who));
+            let rule = timer.repeats.then(|| (format!("t{number} repeats"), json!(null)));
+            let seen = rule.into_iter().chain([(format!("t{number}"), json!(room))]);
+            seen.map(|(subject, value)| ((Way::Timers, subject), (timer.promise, value)))
         });
         let members =
             self.group.iter().filter(|it| self.knows(who, it)).map(|it| (it.clone(), json!(GROUP)));

@@ -1,4 +1,4 @@
-//! What only a person's home site stores, and only that person sees: the language, the mail address, and the section of each room.
+//! What only a person's home site stores, and only that person sees: the language, the quiet days, the mail address, and the section of each room.
 
 use serde_json::Value;
 
@@ -8,6 +8,7 @@ use super::{Chat, Number, Person, Place, Promise};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Setting {
     Language,
+    QuietWeek,
     Address,
     Section(Place),
 }
@@ -18,7 +19,7 @@ impl Setting {
         match self {
             Self::Language => format!("de-x-v{number}"),
             Self::Address => format!("a{number}@example.org"),
-            Self::Section(_) => format!("v{number}"),
+            Self::QuietWeek | Self::Section(_) => format!("v{number}"),
         }
     }
 }
@@ -50,6 +51,7 @@ impl Chat {
             let text = setting.text(*number);
             match setting {
                 Setting::Language => Some(((Way::Language, text), (*promise, Value::Null))),
+                Setting::QuietWeek => Some(((Way::QuietWeek, text), (*promise, Value::Null))),
                 // It is not confirmed, because nobody in a history follows a link.
                 Setting::Address => Some(((Way::Mail, text), (*promise, false.into()))),
                 Setting::Section(room) => self.reads(who, room).then(|| {

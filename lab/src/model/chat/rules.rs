@@ -58,7 +58,9 @@ impl Chat {
             Deed::MakeRoom(title, _) | Deed::Rename(_, title) => is_free(title),
             Deed::PostByTitle(room, _) => self.rooms.get(room).is_some_and(|it| it.title != *room),
             Deed::Reply(root, _) => self.messages.get(root).is_some_and(|it| it.root.is_none()),
-            Deed::CancelTimer(it) | Deed::FireTimer(it, _) => self.is_waiting(*it),
+            Deed::CancelTimer(it) | Deed::RepeatTimer(it) | Deed::FireTimer(it, _) => {
+                self.is_waiting(*it)
+            }
             Deed::Quote(.., old) => {
                 self.messages.get(old).is_some_and(|quoted| self.is_told(who, &quoted.place))
             }
@@ -90,10 +92,11 @@ impl Chat {
         let is_stranger = both.clone().any(|it| !self.knows(who, it));
         let is_plain = both.all(|it| self.role(it).is_some());
         match deed {
-            Deed::SetStatus(_) | Deed::SetTimedStatus(..) | Deed::SetLanguage(_) => {
-                verdict(self.role(who).is_some(), true)
-            }
-            Deed::CancelTimer(it) | Deed::FireTimer(it, _) => {
+            Deed::SetStatus(_)
+            | Deed::SetTimedStatus(..)
+            | Deed::SetLanguage(_)
+            | Deed::SetQuietWeek(_) => verdict(self.role(who).is_some(), true),
+            Deed::CancelTimer(it) | Deed::RepeatTimer(it) | Deed::FireTimer(it, _) => {
                 verdict(self.role(who).is_some() && self.timers[it].by == who, true)
             }
             Deed::MarkRead(_) => verdict(reads, self.messages.values().any(|it| it.place == place)),
@@ -272,6 +275,7 @@ impl Chat {
                 person.status = lasts.then_some((*version, true));
             }
             Deed::SetLanguage(version) => person.choose(&Setting::Language, Some(*version)),
+            Deed::SetQuietWeek(version) => person.choose(&Setting::QuietWeek, Some(*version)),
             Deed::InviteByMail(_, number) => person.choose(&Setting::Address, Some(*number)),
             Deed::RemoveAddress => person.choose(&Setting::Address, None),
             Deed::PutInSection(room, section) => {

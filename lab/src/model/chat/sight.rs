@@ -37,6 +37,8 @@ pub(crate) enum Way {
     Login,
     /// The language of the own account.
     Language,
+    /// The quiet hours of the own account.
+    QuietWeek,
     /// The rooms in the own sections of the sidebar.
     Sections,
     Emoji,

@@ -29,14 +29,14 @@ enum Cover {
 #[rustfmt::skip]
 const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply, V::Quote, V::ForwardCopy, V::PostLink, V::PostBareLink, V::MentionGroup])),
-    (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::FireTimer])),
+    (&[K::Timer], Deeds(&[V::SetTimer, V::CancelTimer, V::RepeatTimer, V::FireTimer])),
     (&[K::Edit], Deeds(&[V::Edit, V::AddPreview])),
     (&[K::Delete], Deeds(&[V::Delete])),
     (&[K::React], Deeds(&[V::React])),
     (&[K::Pin], Deeds(&[V::Pin])),
     (&[K::Mark], Deeds(&[V::Save])),
     (&[K::Read], Deeds(&[V::MarkRead])),
-    (&[K::Profile], Deeds(&[V::SetStatus, V::SetTimedStatus, V::SetLanguage, V::PutInSection])),
+    (&[K::Profile], Deeds(&[V::SetStatus, V::SetTimedStatus, V::SetLanguage, V::SetQuietWeek, V::PutInSection])),
     (&[K::Room], Deeds(&[V::MakeRoom, V::Leave, V::Rename, V::Archive, V::MakePrivate])),
     (&[K::Follow], Deeds(&[V::Join])),
     (&[K::Invite], Deeds(&[V::Invite, V::Uninvite])),

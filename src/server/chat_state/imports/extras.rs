@@ -34,7 +34,7 @@ impl Imports {
         &mut self,
         editor: &mut PeopleEditor,
         user: &str,
-        Personal { status, timed_status, sections }: Personal,
+        Personal { status, timed_status, sections, quiet_hours, quiet_week }: Personal,
     ) -> Noted {
         let (now, Ok(account)) = (editor.now, editor.people.account_mut(user)) else {
             return Err(Denial::NoAccount);
@@ -45,7 +45,14 @@ impl Imports {
         if account.sections().is_empty() {
             account.set_sections(sections);
         }
-        if account.card_at(now.ms).is_none_or(|card| card.status.is_empty()) {
+        let card = account.card_at(now.ms).unwrap_or_default();
+        if now.has_rules(V0_9) && card.quiet_hours.is_none() && card.quiet_week.is_none() {
+            editor.change_card(
+                user,
+                CardChange { quiet_hours, quiet_week, ..CardChange::default() },
+            )?;
+        }
+        if card.status.is_empty() {
             let (status, status_lasts_ms) = match timed_status {
                 // The end stays, unless the clock of the export was ahead.
                 Some(TimedStatus { text, set_ms, until_ms }) if until_ms > now.ms.max(set_ms) => {
@@ -74,8 +81,7 @@ impl Imports {
             .map(|it| format!("{} {} {}", it.since, timer.set_ms, timer.id));
         let is_new = key.is_some_and(|it| self.extras.insert(it));
         if is_new {
-            let notice = timer.notice.filter(|_| editor.now.has_rules(V0_9));
-            editor.marks.add_timer(user, Timer { notice, ..timer });
+            editor.marks.add_timer(user, timer.under(editor.now));
         }
         is_new
     }

@@ -26,6 +26,15 @@ impl Timers {
     }
 }
 
+impl Timer {
+    /// The timer without the parts that the rules in force lack.
+    pub(crate) fn under(self, now: Now) -> Self {
+        let repeat = self.repeat.filter(|rule| now.has_rules(V0_9) && rule.is_valid());
+        let planned_ms = if repeat.is_some() { self.planned_ms } else { 0 };
+        Self { notice: self.notice.filter(|_| now.has_rules(V0_9)), repeat, planned_ms, ..self }
+    }
+}
+
 impl Marks {
     pub(crate) fn timers(&self, user: &str) -> &[Timer] {
         self.by_user.get(user).map_or(&[], |it| &it.timers.0)
@@ -54,12 +63,12 @@ impl Marks {
         self.set_timers(user, [self.timers(user), &[timer]].concat());
     }
 
-    /// Applies a TIMER at the log time `now_ms`.
+    /// Applies a TIMER.
     pub(crate) fn change_timer(
         &mut self,
         entry: &Message,
         change: TimerRequest,
-        now_ms: u64,
+        now: Now,
     ) -> Noted {
         let before = self.timers(&entry.sender_id);
         let mut timers = before.to_vec();
@@ -67,22 +76,31 @@ impl Marks {
         match change {
             TimerRequest::Set(timer) => {
                 timers.retain(|it| it.id != timer.id);
-                timers.push(Timer {
-                    room_id: entry.room_id.clone(),
-                    set_ms: now_ms,
-                    notice: None,
-                    ..timer
-                });
+                let room_id = entry.room_id.clone();
+                let set =
+                    Timer { room_id, set_ms: now.ms, notice: None, planned_ms: now.ms, ..timer };
+                timers.push(set.under(now));
             }
-            TimerRequest::Change { id, at, text } => {
+            TimerRequest::Change { id, at, text, repeat } => {
                 let timer = &mut timers[find(&id)?];
-                timer.at = at.unwrap_or(timer.at);
+                // Without a further time, a spent timer would fire again.
+                if timer.is_spent()
+                    && at.is_none()
+                    && repeat.as_ref().is_some_and(|rule| !rule.is_valid())
+                {
+                    return Err(Denial::NoTimer);
+                }
+                if at.is_some() || timer.repeat.is_none() {
+                    (timer.at, timer.planned_ms) = (at.unwrap_or(timer.at), now.ms);
+                }
+                timer.repeat = repeat.or(timer.repeat.take());
+                *timer = std::mem::take(timer).under(now);
                 if let Some(text) = text.filter(|text| *text != timer.text) {
                     (timer.text, timer.notice) = (text, None);
                 }
             }
             TimerRequest::Cancel { id } => _ = timers.remove(find(&id)?),
-            TimerRequest::List => return Ok(false),
+            TimerRequest::List | TimerRequest::Times { .. } => return Ok(false),
         }
         let bytes = |all: &[Timer]| all.iter().map(Timer::bytes).sum::<usize>();
         if timers.len() > TIMERS_MAX.max(before.len())
@@ -124,8 +142,15 @@ mod tests {
             marks.add_timer("ann", Timer { id: "t".into(), room_id, ..Timer::default() });
             marks.give_back_timers_for("bob", Now { rules, ..Now::default() });
             for (text, has_notice) in [(None, rules == V0_9), (Some("mine".into()), false)] {
-                let change = TimerRequest::Change { id: "t".into(), at: Some(5), text };
-                marks.change_timer(&Message::of(Kind::Timer, "ann"), change, 1).unwrap();
+                let change =
+                    TimerRequest::Change { id: "t".into(), at: Some(5), text, repeat: None };
+                marks
+                    .change_timer(
+                        &Message::of(Kind::Timer, "ann"),
+                        change,
+                        Now { rules, ..Now::default() },
+                    )
+                    .unwrap();
                 assert_eq!(marks.timers("ann")[0].notice.is_some(), has_notice);
             }
         }

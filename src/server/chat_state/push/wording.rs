@@ -138,7 +138,7 @@ impl Wording<'_> {
         };
         let head =
             match notice {
-                Notice::NotSent { room, reason, values } => {
+                Notice::NotSent { room, reason, values, .. } => {
                     let texts: Vec<_> = values
                         .values()
                         .map(|value| value.as_str().map_or_else(|| value.to_string(), String::from))
@@ -151,9 +151,9 @@ impl Wording<'_> {
                         &[("room", &shown(room)), ("reason", &reason)],
                     )
                 }
-                Notice::NotImported { room } => language
+                Notice::NotImported { room, .. } => language
                     .translate("Not sent to {{room}}: it was not imported.", &[("room", room)]),
-                Notice::RecipientRemoved => language
+                Notice::RecipientRemoved { .. } => language
                     .translate("Not sent to a former colleague: the account was removed.", &[]),
                 Notice::MissedMentions { room, missed } => {
                     let head = language.translate(
@@ -164,6 +164,10 @@ impl Wording<'_> {
                     return Some([vec![head], lines.collect::<Option<_>>()?].concat().join("\n• "));
                 }
             };
+        let end = notice
+            .ends_repeat()
+            .then(|| language.translate("The message will not be repeated.", &[]));
+        let head = [head].into_iter().chain(end).collect::<Vec<_>>().join(" ");
         Some(format!("{head}\n\n{}", words.split_once("\n\n")?.1))
     }
 
@@ -203,10 +207,18 @@ impl Wording<'_> {
 
 /// The notice of an old reminder that names this `room` and this English `reason`.
 fn old_not_sent(room: &str, reason: &str) -> Notice {
+    let ends_repeat = false;
     match (room, reason) {
-        ("a former colleague", "the account was removed") => Notice::RecipientRemoved,
-        (_, "it was not imported") => Notice::NotImported { room: room.into() },
-        _ => Notice::NotSent { room: room.into(), reason: reason.into(), values: [].into() },
+        ("a former colleague", "the account was removed") => {
+            Notice::RecipientRemoved { ends_repeat }
+        }
+        (_, "it was not imported") => Notice::NotImported { room: room.into(), ends_repeat },
+        _ => Notice::NotSent {
+            room: room.into(),
+            reason: reason.into(),
+            values: [].into(),
+            ends_repeat,
+        },
     }
 }
 

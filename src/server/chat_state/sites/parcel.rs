@@ -18,7 +18,7 @@ use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_9};
+use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
@@ -291,12 +291,11 @@ impl MarkEditor<'_> {
                 {
                     own.followed.insert(room_id, it);
                 }
-                Mark::Timer(timer) => timers.push(Timer {
-                    quote: timer.quote.filter(|_| self.now.has_rules(V0_7)),
-                    link_preview: timer.link_preview.filter(|_| self.now.has_rules(V0_8)),
-                    notice: timer.notice.filter(|_| self.now.has_rules(V0_9)),
-                    ..timer
-                }),
+                Mark::Timer(timer) => {
+                    let quote = timer.quote.filter(|_| self.now.has_rules(V0_7));
+                    let link_preview = timer.link_preview.filter(|_| self.now.has_rules(V0_8));
+                    timers.push(Timer { quote, link_preview, ..timer }.under(self.now));
+                }
                 Mark::Saved(index @ 1..) => _ = own.saved.insert(index, room_id),
                 Mark::Thread(root, follows) => _ = own.threads.insert(root, follows),
                 Mark::Inbox(item) if item.index > 0 => own.inbox.push(item),

@@ -3,7 +3,7 @@
 use super::person::one_line;
 use super::{
     Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, files, must_all_run,
-    must_have_account,
+    must_have_account, must_have_rules,
 };
 use crate::domain::content::home::CardChange;
 use crate::domain::content::personal::{
@@ -17,11 +17,9 @@ use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Kind, Message, RefusedRequest};
 use crate::server::chat_state::people::cards::zone_named;
 use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::notices;
-
-const DAY_MINUTES: u16 = 24 * 60;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
@@ -56,15 +54,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(text.invalid(&msg.message_id).into());
     }
     change.section.iter_mut().try_for_each(|section| tidy_section(msg, section))?;
-    if let Some(hours) = &mut change.quiet_hours {
-        if hours.from == hours.to {
-            hours.zone.clear();
-        } else if hours.from.max(hours.to) >= DAY_MINUTES || zone_named(&hours.zone).is_none() {
-            let text =
-                text!("quiet hours need minutes below 1440, and a zone such as Europe/Berlin");
-            return Err(text.invalid(&msg.message_id).into());
-        }
-    }
+    tidy_quiet_hours(engine, msg, &mut change)?;
     for tag in change.language.iter().chain(&change.browser_language) {
         check_tag(tag).map_err(|reason| invalid(msg, &reason))?;
     }
@@ -78,6 +68,27 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(not_ready(&msg.message_id, "a majority does not have the photo yet"));
     }
     engine.submit_note(core, request, request.entry(&change), 1)
+}
+
+/// Checks both kinds of quiet hours. Hours that remove others need no zone.
+fn tidy_quiet_hours(engine: &LogEngine, msg: &Message, change: &mut CardChange) -> Handled {
+    let mut is_valid = true;
+    if let Some(hours) = &mut change.quiet_hours {
+        if hours.from == hours.to {
+            hours.zone.clear();
+        } else {
+            is_valid = hours.is_valid() && zone_named(&hours.zone).is_some();
+        }
+    }
+    if let Some(week) = &change.quiet_week {
+        must_have_rules(V0_9, "content.quiet_week", &engine.storage, msg)?;
+        if change.quiet_hours.is_some() {
+            return Err(invalid(msg, "give quiet_hours or quiet_week, and not both").into());
+        }
+        is_valid = week.is_valid() && zone_named(&week.zone).is_some();
+    }
+    let text = text!("quiet hours need minutes below 1440, and a zone such as Europe/Berlin");
+    if is_valid { Ok(()) } else { Err(text.invalid(&msg.message_id).into()) }
 }
 
 /// Checks a change of a section, and gives its name the form in which it is stored.

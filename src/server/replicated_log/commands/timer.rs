@@ -1,10 +1,16 @@
 //! TIMER: an account sets, changes, cancels or lists its timers. Its clients learn of a change as of one of their rooms.
 
-use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account};
-use crate::domain::content::timer::{Purpose, TimerList, TimerRequest};
+use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account, must_have_rules};
+use crate::domain::content::timer::{NextTimes, Purpose, TimerList, TimerRequest};
 use crate::domain::ids::partner;
+use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::server::chat_state::repeating::times_after;
+use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Request;
+
+/// How many times of a rule a client gets.
+const TIMES_SHOWN: usize = 3;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 
@@ -14,6 +20,17 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     must_have_account(&engine.storage, request)?;
     let (mut asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
     asked.fault().map_or(Ok(()), |text| Err(text.invalid(&msg.message_id)))?;
+    let mut times = Vec::new();
+    if let Some(repeat) = asked.repeat() {
+        must_have_rules(V0_9, "a repeating timer", storage, msg)?;
+        times.extend(times_after(repeat, step.wall_ms).take(TIMES_SHOWN));
+        if times.is_empty() {
+            let text = text!(
+                "a repetition needs weekdays or a day of the month, a time of day, and a zone such as Europe/Berlin"
+            );
+            return Err(text.invalid(&msg.message_id).into());
+        }
+    }
     if asked.is_quoting() {
         engine.must_take_quotations(msg)?;
     }
@@ -35,6 +52,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 storage.marks.timers(user).iter().filter(|it| it.set_ms > 0).cloned().collect();
             core.charge_bytes(conn, timers.iter().map(|timer| 100 + timer.bytes()).sum(), step);
             request.reply(core, &TimerList { timers });
+            return Ok(());
+        }
+        TimerRequest::Times { .. } => {
+            request.reply(core, &NextTimes { times });
             return Ok(());
         }
         // The rights count when it fires. This only tells its owner early.

@@ -71,6 +71,9 @@ newcomer ACCOUNT - {"kind": "own"}
 newcomer ACCOUNT - {"kind": "remember", "token": "$id3"}
 newcomer AWAY - {"text": "lunch"}
 newcomer PROFILE - {"status": "lunch"}
+newcomer PROFILE - {"quiet_week": {"days": [[0, 0], [0, 0], [0, 0], [0, 0], [0, 0], [0, 0], [0, 1]], "zone": "UTC"}}
+newcomer TIMER - {"kind": "times", "repeat": {"weekdays": [1], "minute": 540, "zone": "UTC"}}
+newcomer TIMER - {"kind": "set", "id": "r", "what": "reminder", "at": 1099511627776, "text": "hi", "repeat": {"weekdays": [1], "zone": "UTC"}}
 newcomer TIMER board$n {"kind": "set", "id": "t", "what": "message", "at": 1099511627776, "text": "hello"}
 *admin TEAM - {"kind": "command", "name": "deploy", "bot": "bot$n", "hint": "a version"}
 bot CLIENT_JOIN - {"password": "$token2"}
