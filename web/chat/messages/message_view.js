@@ -14,6 +14,8 @@ import { withoutStyles } from "../text/irc_styles.js";
 import { linkCard } from "./link_card.js";
 import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
+import { PollView } from "./poll_view.js";
+import { pollIn } from "./polls.js";
 import { chat } from "../model/state.js";
 import { knowledgeFor, markWords, showMessage } from "./words.js";
 import { isolated } from "../text/text.js";
@@ -49,6 +51,8 @@ export class MessageView {
   #chips = new Map();
   #controls;
   #linkCard;
+  /** @type {PollView | undefined} */
+  #poll;
 
   /**
    * @param {object} message as in rooms.js @param {import("../model/rooms.js").Room} room @param {object} hooks see timeline.js
@@ -84,7 +88,9 @@ export class MessageView {
     dress(this.node, sender);
     const written = details?.written_ms;
     if (written && this.#differs("time", written)) this.head.lastElementChild?.replaceWith(element("time", labelsOf(written)));
+    if (this.#differs("poll", text)) this.#readPoll();
     this.showBody();
+    this.#showVotes(details);
     const preview = text === null ? undefined : details?.link_preview;
     const mayRemove = preview && isMine && this.hooks.offers?.(message).edit;
     if (this.#differs("card", JSON.stringify(preview), mayRemove)) this.#showCard(preview, mayRemove);
@@ -104,6 +110,20 @@ export class MessageView {
     const isClosed = controls && chat.rooms.get(this.room.id)?.isArchived;
     if (this.#differs("body", text, controls, isClosed, home.meeting, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
     this.#cards.dress(this.body);
+  }
+
+  // A list lacks the present votes, so it shows the text of a poll.
+  #readPoll() {
+    const { text } = this.message;
+    const poll = text && this.hooks.vote && text.length <= TEXT_MAX && pollIn(text);
+    this.#poll = poll ? new PollView(poll, (emoji, remove) => this.hooks.vote(this.message, emoji, remove)) : undefined;
+  }
+
+  #showVotes(details) {
+    if (!this.#poll) return;
+    const mayVote = Boolean(this.message.seq && this.hooks.offers(this.message).react);
+    if (!this.#differs("votes", this.#poll, details, mayVote, people.version)) return;
+    this.#poll.show(details?.reactions ?? [], { me: this.room.me, mayVote, listed: (names) => listed(names, REACTORS_MAX) });
   }
 
   #differs(part, ...values) {
@@ -128,7 +148,7 @@ export class MessageView {
       body.replaceChildren(callView(call, message.at));
       return;
     }
-    const words = this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text);
+    const words = this.#poll?.poll.question ?? (this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text));
     const [controls, hadFocus] = [room.detailsOf(message.seq)?.controls, body.querySelector(".controls :focus")];
     this.#controls = controls && (this.#controls ?? new Controls({ room: room.id, index: message.seq, me: room.me }));
     if (controls) this.#controls.show(body, words, controls, this.#length);
@@ -163,6 +183,7 @@ export class MessageView {
     const named = files || message.files;
     this.body.hidden = Boolean(named) && !this.#cards.quotation && lacksComment(message, named);
     const parts = [
+      this.#poll?.node,
       this.#linkCard,
       files && this.files,
       message.files && this.#uploads(state),
@@ -177,8 +198,9 @@ export class MessageView {
 
   // Reactions, replies and notes share one row.
   #foot(isThere, details, unread) {
+    const reactions = details.reactions?.filter(({ emoji }) => !this.#poll?.emoji.includes(emoji));
     const parts = [
-      isThere && details.reactions?.length > 0 && this.#reactions(details.reactions),
+      isThere && reactions?.length > 0 && this.#reactions(reactions),
       details.replies > 0 && !this.room.isThread && this.#replies(details, unread),
       isThere && this.#notes(details),
     ].filter(Boolean);

@@ -10,6 +10,7 @@ import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
 import { awaitLink, followEdit } from "./late_link.js";
 import { warnOfMissed } from "./missed.js";
+import { pollIn } from "./polls.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
 import { people } from "../model/people.js";
@@ -54,7 +55,8 @@ function retry(id) {
 // A line about the topic is in the user's name, but a server wrote it.
 const hasWords = (text) => actionOf(text) === undefined || text.includes("\u0001ACTION ");
 const isWritable = () => people.isTeam && !chat.present.whyNoWriting;
-const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && chat.session.mayDelete(id);
+// An edit of a poll would change the meaning of its votes.
+const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && !pollIn(text) && chat.session.mayDelete(id);
 
 const removeMessage = (room, { id, seq }) => act(chat.session.change("DELETE", room, { target: id, index: seq }));
 
@@ -158,6 +160,7 @@ export function messageHooks(composer, openThread) {
     marks: marksOf,
     pick: (message, button) => pickReaction(chat.present.id, message, button),
     react: (message, emoji) => toggleReaction(chat.present.id, message, emoji),
+    vote: (message, emoji, remove) => react(chat.present.id, message, emoji, remove),
     reply: openThread,
     edit: (message) => edit(composer, chat.present.id, message),
     removePreview: (message) => removePreview(chat.present.id, message),
