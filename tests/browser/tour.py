@@ -297,6 +297,9 @@ class Tour:
         self.then("delete-section", ".menu [name=delete]", shows=QUESTION)
         self.enter("anna+clara")
         self.then("menu-of-conversation", "#room-menu", shows=".menu [name=leave]")
+        self.then("add-to-conversation", ".menu [name=add]", "#chooser-list [value=bruno]", shows="#chooser-list :checked")
+        self.stop("new-poll", *room_menu("poll"), ("[name=question]", SHORT), ("[name=options]", SHORT), submit("poll"), shows=outcome("poll"))
+        self.then("poll", ("[name=options]", f"{SHORT}\n{LONG}"), submit("poll"), ".poll button", shows=".poll [aria-pressed=true]")
         self.enter("orion")
 
     def own_account(self):

@@ -118,23 +118,25 @@ export function textOnly(line, refusal) {
 export function parse(line, hasFiles = false) {
   const { word, rest, text } = split(line);
   if (text !== undefined) return { text };
-  const words = ["topic", "away", "nick"].includes(word) ? withoutMentionMarks(rest) : rest;
+  const words = ["topic", "away", "nick", "status", "poll"].includes(word) ? withoutMentionMarks(rest) : rest;
   const command = home.commands.has(word) ? { ofBot: word, words } : builtIn(word, words);
   return hasFiles && !command.wrong && command.text === undefined ? { wrong: t("{{command}} takes no files.", { command: `/${word}` }) } : command;
 }
 
 function builtIn(word, rest) {
+  const isDirect = word === "msg" || word === "dm";
   const found = addressed(rest.replace(/^@/, ""));
-  const { user, more, rivals = doubted(rest, found, word !== "msg") } = found;
+  const { user, more, rivals = doubted(rest, found, !isDirect) } = found;
   const wrong = rivals?.length
     ? t("That can mean {{names}}. Give one of these, with its @.", { names: formatList(rivals.map((name) => `@${name}`), "disjunction") })
     : t("{{command}} needs the name of a user.", { command: `/${word}` });
-  const ofUser = (made) => (isName(user) && !rivals?.length && (!more || ["msg", "kick"].includes(word)) ? made : { wrong, rivals });
+  const ofUser = (made) => (isName(user) && !rivals?.length && (!more || isDirect || word === "kick") ? made : { wrong, rivals });
   switch (word) {
     case "me":
       return rest ? { text: action(rest) } : { wrong: t("{{command}} needs a text.", { command: "/me" }) };
     case "msg":
-      return ofUser({ to: user, text: more });
+    case "dm":
+      return word === "dm" && !rest ? { wish: word } : ofUser({ to: user, text: more });
     case "topic":
       if (!rest) return { wrong: t("{{command}} needs a text. {{deleteCommand}} removes the topic.", { command: "/topic", deleteCommand: "/topic -delete" }) };
       return { type: "TOPIC", content: { text: rest === "-delete" ? "" : rest } };
@@ -154,22 +156,19 @@ function builtIn(word, rest) {
     case "?":
       return { wish: "help" };
     case "call":
+    case "dnd":
+    case "leave":
     case "mute":
     case "unmute":
       return rest ? { wrong: t("{{command}} takes no text.", { command: `/${word}` }) } : { wish: word };
+    case "poll":
     case "remind":
+    case "status":
       return { wish: word, words: rest };
     case "":
       return { wrong: t("A command has no space after its slash. Begin with // to send this text.") };
     case "later":
       return { wrong: t("The clock beside the message box sends a text later.") };
-    case "status":
-    case "dnd":
-      return { wrong: t("The menu behind your name sets a status and “Do not disturb”.") };
-    case "dm":
-      return { wrong: t("{{command}} sends a direct message.", { command: "/msg" }) };
-    case "leave":
-      return { wrong: t("To leave a room, open the menu behind its title.") };
     default:
       return { wrong: t("There is no {{command}}. {{helpCommand}} lists the commands. Begin with // to send this text.", { command: `/${word}`, helpCommand: "/help" }) };
   }

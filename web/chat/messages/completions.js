@@ -8,6 +8,7 @@ import { t } from "../text/language.js";
 const COMMANDS = {
   msg: t("a private message"), me: t("an action"), invite: t("invite somebody"), topic: t("set the topic"), away: t("say that you are away"),
   mute: t("mute this room"), unmute: t("undo that"), remind: t("set a reminder"), call: t("start a call"), help: t("keys and commands"),
+  poll: t("start a poll"), dm: t("a private message"), status: t("set your status"), dnd: t("pause notifications"), leave: t("leave this room"),
   kick: t("remove somebody"), op: t("make a moderator"), deop: t("undo that"), nick: t("change a guest’s name"),
 };
 // Accounts have a status, a display name and the list of members for these.
@@ -21,7 +22,7 @@ function offer(typed, choices) {
 
 /** @param {string} before */
 export function commandNames(before) {
-  const commands = Object.entries(COMMANDS).filter(([name]) => !(chat.session?.hasAccount && OF_GUESTS.includes(name)));
+  const commands = Object.entries(COMMANDS).filter(([name]) => !home.commands.has(name) && !(chat.session?.hasAccount && OF_GUESTS.includes(name)));
   const ofBots = [...home.commands].map(([name, { bot, hint }]) => [name, hint ?? t("a command of {{bot}}", { bot: `@${bot}` })]);
   return /^\/[\w-]*$/.test(before) ? offer(before, [...ofBots, ...commands].map(([name, note]) => [`/${name}`, note])) : undefined;
 }

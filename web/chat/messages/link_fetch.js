@@ -13,7 +13,7 @@ const QUALITY = 0.85;
 
 /** The first link to another site, as `line` has it. Links in code do not count. @param {string} line @returns {string | undefined} */
 export function firstLink(line) {
-  if (!/https?:\/\/|www\./i.test(line) || ![undefined, "me", "msg"].includes(split(line).word)) return undefined;
+  if (!/https?:\/\/|www\./i.test(line) || ![undefined, "me", "msg", "dm"].includes(split(line).word)) return undefined;
   const ownHosts = [location.host, new URL(chatUrl()).host, ...(chat.session?.servers.addresses ?? [])];
   /** @type {(url: URL | undefined) => boolean} */
   const isOfOtherSite = (url) => url?.hostname.includes(".") === true && !ownHosts.includes(url.host) && linksIn(url.href).length === 0;

@@ -27,7 +27,7 @@ const SUGGESTED_MAX = 8;
 const EVERYBODY = { here: t("everybody who is here now"), channel: t("everybody who has this room") };
 
 // A mention, or the user of a command: up to four words.
-const NAMING = /(?:(?<![a-zA-Z0-9\u2068])[@＠]|(?<=^\s*\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/iu;
+const NAMING = /(?:(?<![a-zA-Z0-9\u2068])[@＠]|(?<=^\s*\/(?:msg|dm|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/iu;
 
 /** The users whom the text before the cursor begins to name. Those in the room come first. @type {import("../widgets/suggestions.js").Source} */
 export async function userNames(before) {
@@ -78,7 +78,7 @@ function addresseeDoubts(text, result) {
   const place = addresseeIn(text);
   if (!place) return [];
   const [rest, known] = [text.slice(place.start), [...people.accounts.values()]];
-  const readings = ["msg", "kick"].includes(split(text).word ?? "") ? readingsOf(rest) : [];
+  const readings = ["msg", "dm", "kick"].includes(split(text).word ?? "") ? readingsOf(rest) : [];
   const named = readings.length > 0 ? readings : fitsOf(rest, known, (name) => isUser(name) || result?.isGuest === true);
   // A user name may also be the beginning of another person's display name.
   /** @type {string[]} */

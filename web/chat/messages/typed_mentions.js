@@ -16,7 +16,7 @@ import { decline } from "./missed.js";
 
 /** @typedef {import("../text/recognition.js").Highlight} Highlight @typedef {import("../model/name_search.js").Search} Search */
 
-const BEFORE_ADDRESSEE = /^(\s*[/／](?:msg|invite|kick|op|deop)\s+)[@＠]?(?=[\p{L}\p{N}])/iu;
+const BEFORE_ADDRESSEE = /^(\s*[/／](?:msg|dm|invite|kick|op|deop)\s+)[@＠]?(?=[\p{L}\p{N}])/iu;
 // The inputs of a keyboard or an input method. A script's `execCommand` fires no "beforeinput".
 const BY_KEY = /^(?:insert(?:Text|CompositionText|ReplacementText)|deleteContent\w+)$/;
 
@@ -28,7 +28,7 @@ export function addresseeIn(text) {
 }
 
 /** Where the part of a line begins that is posted. The words of most commands are no message. @param {string} text */
-const messageStartIn = (text) => ([undefined, "me", "msg"].includes(split(text).word) ? (addresseeIn(text)?.start ?? 0) : text.length);
+const messageStartIn = (text) => ([undefined, "me", "msg", "dm"].includes(split(text).word) ? (addresseeIn(text)?.start ?? 0) : text.length);
 
 /** The search that decides about the name at the start of `rest`. A user name in small letters needs none. @param {string} rest @returns {Search[]} */
 function searchFor(rest) {

@@ -1,5 +1,6 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
+import { setStatus } from "../account/status.js";
 import { proposal } from "../account/user_name.js";
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
@@ -263,6 +264,9 @@ export function showPeople() {
   });
 }
 
+/** @param {string} [question] */
+export const showPollDialog = async (question) => (await import("../messages/poll_dialog.js")).startPoll(chat.present, toNewest, question);
+
 /** @param {string} title */
 export function makePrivateRoom(title) {
   const use = async (names) => {
@@ -296,7 +300,7 @@ export async function uninvite(user) {
 
 /** @param {string} [wish] @returns {string | undefined} why the page cannot grant it */
 function refusalOf(wish) {
-  if (!wish || wish === "help") return undefined;
+  if (!wish || ["help", "dm", "leave"].includes(wish)) return undefined;
   if (!chat.roster.isKept) return t("{{command}} needs an account, on servers that keep its rooms.", { command: `/${wish}` });
   return wish === "call" && $("start-call").hidden ? t("No call can be started here. An admin names the meeting service under “Administration”.") : undefined;
 }
@@ -306,6 +310,12 @@ function grant(wish, user, words, refuse) {
   if (wish === "help") showDialog($("help"));
   else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow()), isTyped: true });
   else if (wish === "call") $("start-call").click();
+  else if (wish === "poll") showPollDialog(words);
+  else if (wish === "dm") showPeople();
+  else if (wish === "leave") leaveRoom();
+  else if (wish === "dnd") $("show-quiet").click();
+  else if (wish === "status" && !words) $("show-profile").click();
+  else if (wish === "status") setStatus(words).catch(({ reason }) => refuse(t("That did not work: {{reason}}.", { reason })));
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(t("Not invited: {{reason}}.", { reason })));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
@@ -341,7 +351,7 @@ async function lookUp(name) {
 function obey(line, { uploads, reference, preview }) {
   const { word, rest } = split(line);
   const { text, to, type, content, wish, user, words, ofBot, wrong = refusalOf(wish) } = parse(line, uploads.length > 0);
-  const begun = chat.session.hasMembers && ["msg", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
+  const begun = chat.session.hasMembers && ["msg", "dm", "kick", "op", "deop", "invite"].includes(word) && /^@?(\S+)\s+\S/.exec(rest)?.[1];
   const name = begun || (to && (text || uploads.length > 0) && !isReachable(to) && to);
   if (name && !isLookedUp && chat.session.isOnline) {
     lookUp(name);

@@ -6,8 +6,9 @@ import { showFiles } from "../lists/room_files.js";
 import { offerToAll } from "./default_room.js";
 import { home } from "../model/home.js";
 import { Sheet, choice, confirmed, form, hint, labelled, menuButtons, openMenu } from "../widgets/dialog.js";
+import { choosePeople } from "../widgets/chooser.js";
 import { $, element } from "../widgets/dom.js";
-import { leaveRoom, mayInvite, showInvitation } from "./navigation.js";
+import { leaveRoom, mayInvite, open, showInvitation, showPollDialog } from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { showMemberList } from "./member_list.js";
 import { ask, chat, isModerator } from "../model/state.js";
@@ -65,12 +66,15 @@ export function showRoomMenu(room) {
   const isLasting = Boolean(chat.session?.hasMembers && room.listing) && !room.isConversation;
   const mayEdit = isLasting && isModerator(room) && chat.role !== "guest";
   const maySetTopic = !room.isConversation && !room.whyNoWriting && !room.held && chat.session?.design !== "ring";
+  const mayPost = chat.roster?.isKept === true && !room.whyNoWriting && !room.held;
   const notify = choice("notify", NOTIFY, room.notify);
   notify.onchange = () => chat.roster?.setNotify(room, /** @type {keyof NOTIFY} */ (notify.value));
   const groups = [
     [
       ...menuButtons(isLasting && ["members", t("Members ({{number}})", { number: room.listing.members ?? 0 }), showMemberList], mayInvite(room) && ["invite", t("Invite people"), showInvitation]),
       ...menuButtons(
+        mayPost && room.isConversation && !room.isNotes && ["add", t("Add people"), () => addPeople(room)],
+        mayPost && ["poll", t("Start a poll"), showPollDialog],
         home.isKept && !room.held && ["pins", t("Pinned messages"), () => showPins(room)],
         home.isKept && !room.held && ["files", t("Files"), () => showFiles(room)],
         (mayEdit || maySetTopic) && ["edit", mayEdit ? t("Edit title and topic") : t("Set the topic"), () => showEditor(room, mayEdit, maySetTopic)],
@@ -84,6 +88,18 @@ export function showRoomMenu(room) {
   ];
   const parts = groups.filter((group) => group.length > 0).map((group) => element("div", {}, ...group));
   openMenu(room.title, $("title"), isLasting ? about(room) : "", ...parts);
+}
+
+/** The people of a conversation never change, so more people get another conversation. @param {Room} room */
+function addPeople(room) {
+  const others = (chat.members?.of(room) ?? []).filter((name) => name !== room.me);
+  choosePeople({
+    title: t("Add people"),
+    note: t("This opens a new conversation with everybody, unless you already have one. The people you add see nothing of the old conversation."),
+    without: others,
+    verb: (names) => (names.length > 0 ? t("Open the conversation") : ""),
+    use: (names) => chat.roster?.create([...others, ...names]).then(open),
+  });
 }
 
 /**
