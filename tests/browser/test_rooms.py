@@ -88,7 +88,7 @@ class Rooms(Case):
         page.click("#more-members")
         page.wait_for("#away", "Zoë")
         page.click("#room-menu")
-        self.assertEqual(page.texts(".menu[open] button"), ["Members (62)", "Invite people", "Pinned messages", "Files", "Set the topic", "Add to favourites", "Move to a section", "Leave this room"])
+        self.assertEqual(page.texts(".menu[open] button"), ["Members (62)", "Invite people", "Start a poll", "Pinned messages", "Files", "Set the topic", "Add to favourites", "Move to a section", "Leave this room"])
         page.click(".menu [name=members]")
         page.type("#members-field", "zo")
         page.until("one member is found", lambda: page.texts("#members-panel [data-person]") == ["Zoë"])
