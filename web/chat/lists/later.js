@@ -37,7 +37,7 @@ function timerEntry(timer) {
   const cancel = async () => (!question || (await confirmed(question, t("Delete")))) && tried(ask("TIMER", { kind: "cancel", id }));
   const open = () => editTimer(timer);
   const words = drafted(withQuote(timer.quote, room ? text : asReminder(text, timer.notice)));
-  const body = timer.repeat ? element("div", {}, words, element("p", { className: "hint rule" }, repeatInWords(timer.repeat))) : words;
+  const body = timer.repeat ? element("div", {}, words, element("p", { className: "rule" }, repeatInWords(timer.repeat))) : words;
   return entry({ label, open, actions: [["edit", t("Change"), open], ["delete", t("Delete"), cancel]] }, body);
 }
 
