@@ -106,9 +106,11 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     }
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
     let mut asked = String::new();
+    let secret = new_secret()?;
     let mut execute = |what| {
         let has_role = matches!(what, AccountCommand::Add { .. } | AccountCommand::Role { .. });
-        let (order, mut operator) = (order(what, new_password)?, operator(&args.connect));
+        let order = order(what, secret.clone(), new_password)?;
+        let mut operator = operator(&args.connect);
         let answer = servers.ask(|address, tls| {
             address.clone_into(&mut asked);
             if has_role && args.is_restricted {
@@ -121,9 +123,8 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     if let AccountCommand::Add { name, role, options, .. } = what.clone()
         && options.bot
     {
-        // An account begins with a password or an invitation.
+        // An account begins with a password or an invitation. The token has the same secret, and so replaces the invitation.
         execute(AccountCommand::Add { name: name.clone(), role, invite: true, options })?;
-        execute(AccountCommand::Revoke { name: name.clone(), token: None })?;
         what = AccountCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token, .. } = execute(what)?;
@@ -215,8 +216,8 @@ pub(super) fn invite(
     page: &mut Option<String>,
 ) -> Result<String, StartError> {
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
-    let Order { request, token, .. } =
-        order(AccountCommand::<()>::Passwd { name: name.clone(), invite: true }, no_password)?;
+    let what = AccountCommand::<()>::Passwd { name: name.clone(), invite: true };
+    let Order { request, token, .. } = order(what, new_secret()?, no_password)?;
     let page = servers.ask(|address, tls| {
         operator.accounts(address, &request, tls)?;
         Ok(page.get_or_insert_with(|| page_at(address, tls)).clone())
@@ -315,17 +316,22 @@ pub(super) fn typed(words: &str) -> Result<Order, String> {
         other => other,
     };
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
-    Ok(Order { is_restricted, ..order(what, no_password).map_err(|error| error.to_string())? })
+    let order = new_secret().and_then(|secret| order(what, secret, no_password));
+    Ok(Order { is_restricted, ..order.map_err(|error| error.to_string())? })
 }
 
-/// The request for `what`. `verifier` asks for the new password of a user, and returns its hash.
-fn order(
-    what: AccountCommand<impl Args>,
-    verifier: impl Fn(&Name) -> Result<String, StartError>,
-) -> Result<Order, StartError> {
+fn new_secret() -> Result<Token, StartError> {
     let mut bits = [0; 16];
     getrandom::fill(&mut bits)?;
-    let secret = Token::new(bits);
+    Ok(Token::new(bits))
+}
+
+/// The request for `what`. `secret` becomes its token or invitation. `verifier` asks for the new password of a user, and returns its hash.
+fn order(
+    what: AccountCommand<impl Args>,
+    secret: Token,
+    verifier: impl Fn(&Name) -> Result<String, StartError>,
+) -> Result<Order, StartError> {
     let token = |lasts_ms| NewToken { id: secret.id(), lasts_ms };
     let login = |name: &Name, invite| {
         if invite {
