@@ -69,7 +69,7 @@ pub(crate) struct Meaning {
     /// In the answer for a single name, to an operator: whether a removed account had it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) was_removed: bool,
-    /// In the same answer: how many messages are stored under that name, at most.
+    /// In the same answer: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) messages: u64,
     /// In the answer for a single name: whether it may be the mistyped title of a private room that the asker knows.

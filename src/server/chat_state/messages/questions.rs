@@ -75,9 +75,10 @@ impl MessageStorage {
         &mut self.times
     }
 
-    /// The number of messages of `user` in all rooms. It may include some that were dropped.
-    pub(crate) fn count_sent_by(&self, user: &str) -> u64 {
-        self.rooms.values().map(|room| room.count_sent_by(user)).sum()
+    /// The number of messages of `user` in the rooms whose id `is_counted`. It may include some that were dropped.
+    pub(crate) fn count_sent_by(&self, user: &str, is_counted: impl Fn(&str) -> bool) -> u64 {
+        let counts = self.rooms.iter().map(|(id, room)| (id, room.count_sent_by(user)));
+        counts.filter(|(id, count)| *count > 0 && is_counted(id)).map(|(_, count)| count).sum()
     }
 
     /// The time of the last message that was dropped, in milliseconds since 1970.

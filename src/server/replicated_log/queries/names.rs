@@ -3,9 +3,10 @@
 use serde::Deserialize;
 
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
+use crate::domain::content::Role;
 use crate::domain::content::bots::Moment;
 use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, partners};
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
@@ -26,6 +27,7 @@ const TITLES_PER_ITEM: usize = 32;
 enum ResolveRequest {
     Mentions(String),
     Moment(Moment),
+    MessagesOf(Name),
     Names(Resolve),
 }
 
@@ -33,6 +35,7 @@ enum ResolveRequest {
 struct ResolveFields {
     mentions_in: Option<String>,
     moment: Option<Moment>,
+    messages_of: Option<Name>,
     of: Option<Sought>,
     names: Option<Vec<String>>,
     #[serde(default)]
@@ -49,6 +52,7 @@ impl TryFrom<ResolveFields> for ResolveRequest {
             ResolveFields { of: Some(of), names: Some(names), prefer, .. } => {
                 Ok(Self::Names(Resolve { of, names, prefer }))
             }
+            ResolveFields { messages_of: Some(user), .. } => Ok(Self::MessagesOf(user)),
             ResolveFields { of: None, .. } => Err("missing field `of`"),
             ResolveFields { names: None, .. } => Err("missing field `names`"),
         }
@@ -65,6 +69,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         ResolveRequest::Moment(moment) => {
             return super::events::locate(engine, core, request, moment);
         }
+        ResolveRequest::MessagesOf(user) => return count_messages(engine, core, request, &user),
         ResolveRequest::Names(asked) => asked,
     };
     if names.len() > NAMES_MAX {
@@ -85,10 +90,22 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             && rooms.private_near(name).any(|id| engine.may_know(core, reader(session), id));
     }
     if let ([name], [only], Sought::Person, "") = (&names[..], &mut found[..], of, session) {
-        only.messages = engine.storage.messages.count_sent_by(only.ids.first().unwrap_or(name));
+        let user = only.ids.first().unwrap_or(name);
+        only.messages = engine.storage.messages.count_sent_by(user, |_| true);
     }
     charge(engine, core, request, of, names.len());
     request.reply(core, &Resolved { found });
+    Ok(())
+}
+
+/// Answers an admin with the number of messages of `user` in rooms. An admin learns nothing about conversations.
+fn count_messages(engine: &LogEngine, core: &mut Core, request: Request, user: &str) -> Handled {
+    let (storage, session) = (&engine.storage, request.session);
+    storage.people.must_be(Role::Admin, session).map_err(|denial| denial.of(request.msg))?;
+    let is_readable_room = |id: &str| partners(id).is_none() && storage.may_read(session, id);
+    let messages = storage.messages.count_sent_by(user, is_readable_room);
+    charge(engine, core, request, Sought::Room, 1);
+    request.reply(core, &Resolved { found: vec![Meaning { messages, ..Meaning::default() }] });
     Ok(())
 }
 
