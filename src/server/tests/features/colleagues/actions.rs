@@ -101,6 +101,7 @@ admin PERSON - {"user": "new$n", "display_name": "Newcomer $n"}
 admin ACCOUNT - {"kind": "role", "name": "new$n", "role": "moderator"}
 newcomer CLIENT_LEAVE - {}
 admin ACCOUNT - {"kind": "disable", "name": "new$n", "disabled": true}
+*admin RESOLVE - {"messages_of": "new$n"}
 *admin ACCOUNT - {"kind": "erase", "name": "new$n"}
 operator IMPORT - {"items": [{"person": {"source": "a$n", "name": "imported$n", "role": "member"}}]}
 admin FINISH_UPGRADE - {}
