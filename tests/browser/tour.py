@@ -76,7 +76,7 @@ class Tour:
 
     def run(self):
         self.start_team()
-        for chapter in (self.login, self.messages, self.writing, self.lists, self.rooms, self.own_account, self.people, self.team, self.second_factor):
+        for chapter in (self.login, self.messages, self.writing, self.lists, self.rooms, self.own_account, self.people, self.daily_work, self.team, self.second_factor):
             chapter()
         for chapter in (self.newcomer, self.guest, self.outage, self.sign_on):
             chapter()
@@ -334,6 +334,18 @@ class Tour:
         self.then("admin-require-factor", ".question .plain", ("[name=rule]", "required"), submit("require-factor"), shows=QUESTION)
         self.then("admin-reset-password", ".question .plain", submit("reset"), shows=QUESTION)
         self.then("admin-disable", ".question .plain", submit("disable"), shows=QUESTION)
+
+    def daily_work(self):
+        self.stop("admin-remove", *account_of("bruno"), submit("remove"), shows=QUESTION)
+        self.then("admin-erase", ".question .plain", submit("erase"), shows=QUESTION)
+        self.stop("admin-make-bot", *admin_tab("people"), ".sheet .bar .plain", shows="form[name=bot]")
+        self.stop("admin-bot", *account_of("servus"), shows="form[name=token]")
+        self.then("admin-revoke-token", submit("revoke"), shows=QUESTION)
+        self.then("admin-token", ".question .plain", submit("token"), shows="form[name=copy]")
+        self.stop("admin-rooms", *admin_tab("rooms"), shows="form[name=archive]")
+        self.stop("ban", "#show-bans", ("[name=ban] input", "dario"), submit("ban"), shows=QUESTION)
+        self.then("bans", ".question .danger", shows="form[name=lift]")
+        self.then("no-bans", submit("lift"), shows="form[name=ban] + .hint")
 
     def team(self):
         def add_emoji():

@@ -1,9 +1,10 @@
-// What admins manage: people, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
+// What admins manage: people, bots, rooms, the team, its groups and emoji, webhooks, slash commands and the audit trail. The servers check each request.
 
 import { previewsForm } from "./admin_previews.js";
 import { askWithProof } from "../account/proof.js";
 import { AdminPage } from "./admin_page.js";
 import { auditView } from "./admin_audit.js";
+import { newBotView } from "./admin_bots.js";
 import { commandsView } from "./admin_commands.js";
 import { emojiView } from "./admin_emoji.js";
 import { groupsView } from "./admin_groups.js";
@@ -14,6 +15,7 @@ import { paged, rowOf, searchField } from "../widgets/paged.js";
 import { importView } from "./admin_import.js";
 import { linkForm, namingForm, teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
+import { roomsView } from "./admin_rooms.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
 import { labelOf, titles } from "../model/directory.js";
@@ -23,7 +25,8 @@ import { isName } from "../text/text.js";
 import { ENGLISH, language, t, tc, tn } from "../text/language.js";
 
 /**
- * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
+ * @typedef {{id: string, expires_ms?: number, invites?: boolean}} Token
+ * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, bot?: boolean, login?: string, has_password?: boolean, tokens?: Token[], webhooks?: string[]}} Person `webhooks` has the ids of the tokens that are webhooks
  * @typedef {{title: string, note: string, open: () => void, person: string}} Row
  */
 
@@ -39,6 +42,7 @@ const ROLES = { restricted: tc("role", "restricted guest"), guest: tc("role", "g
 const SECTIONS = [
   { name: "people", title: t("People"), sign: "people", view: (admin) => admin.peopleView() },
   { name: "team", title: t("Team"), sign: "sliders", needsHome: true, view: teamView },
+  { name: "rooms", title: t("Rooms"), sign: "bubble", needsHome: true, view: roomsView },
   { name: "groups", title: t("Groups"), sign: "at", needsHome: true, view: groupsView },
   { name: "emoji", title: t("Emoji"), sign: "react", needsHome: true, view: (admin) => home.refresher.load().then(() => emojiView(admin)) },
   { name: "webhooks", title: t("Webhooks"), sign: "copy", view: webhooksView },
@@ -105,8 +109,9 @@ export class Administration {
 
   /** One page of accounts, which begins with `name` if there is such an account. @param {string} name @returns {Promise<Person[]>} */
   async accountsFrom(name) {
-    const { accounts = [], logins = {} } = await this.ask("ACCOUNT", { kind: "list", after: nameBefore(name) });
-    return accounts.map((one) => ({ ...one, login: Object.hasOwn(logins, one.name) ? logins[one.name] : undefined }));
+    const { accounts = [], logins = {}, webhooks = [] } = await this.ask("ACCOUNT", { kind: "list", after: nameBefore(name) });
+    const webhooksOf = (owner) => webhooks.filter((webhook) => webhook.name === owner).map(({ id }) => id);
+    return accounts.map((one) => ({ ...one, login: Object.hasOwn(logins, one.name) ? logins[one.name] : undefined, webhooks: webhooksOf(one.name) }));
   }
 
   /** @param {string} name @returns {Promise<Person | undefined>} */
@@ -130,6 +135,7 @@ export class Administration {
 
   async peopleView() {
     const invite = button(t("Invite a person"), () => this.showInvitation(), "primary");
+    const makeBot = button(t("Make a bot"), () => this.sheet.show(t("Make a bot"), () => newBotView(this), this.backTo("people")));
     // Servers of version 0.3 cannot search.
     if (!chat.session.hasMembers) {
       const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
@@ -137,7 +143,7 @@ export class Administration {
     }
     const field = searchField(t("Find a person"));
     const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
-    return [element("div", { className: "bar" }, field, invite), ...list];
+    return [element("div", { className: "bar" }, field, makeBot, invite), ...list];
   }
 
   /** @param {Person} person */

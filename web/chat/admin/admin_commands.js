@@ -17,7 +17,7 @@ export async function commandsView(admin) {
   const add = form({ name: "command", verb: t("Give the command"), className: "primary" }, [labelled(t("Command"), command), labelled(t("Bot"), bot), labelled(t("What it does"), about)], async () => {
     const name = command.value.trim().replace(/^\//, "").toLowerCase();
     const [{ ids = [] } = {}] = await resolve("person", [bot.value.trim().replace(/^@/, "")]);
-    if (ids.length !== 1) throw new Error(t("Give the user name of a bot. `roundtable user add NAME --bot` makes one."));
+    if (ids.length !== 1) throw new Error(t("Give the user name of a bot. You can make one under “People”."));
     const owner = commands.get(name)?.bot ?? ids[0];
     if (owner !== ids[0] && !(await confirmed(t("Take {{command}} away from {{bot}}?", { command: `/${name}`, bot: `@${owner}` }), t("Take it away")))) return undefined;
     await ask("TEAM", { kind: "command", name, bot: ids[0], hint: about.value });

@@ -13,6 +13,8 @@ import { chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { localAdvice } from "./admin_team.js";
 import { factorForms } from "./admin_factor.js";
+import { tokenForms } from "./admin_bots.js";
+import { removalForms } from "./admin_removal.js";
 import { t } from "../text/language.js";
 
 /**
@@ -118,8 +120,10 @@ export async function personView(admin, person) {
   const delivery = deliveryLine(admin.ask, person.name);
   await delivery.refresh();
   const forms = [delivery.line, displayNameForm(admin.ask, person), roleForm(admin, person)];
-  // Both would end the admin's own session at once.
-  return person.name === admin.me ? forms : [...forms, element("h3", {}, t("Login")), ...(await factorForms(admin.ask, person.name)), resetForm(admin, person), disableForm(admin, person)];
+  // The other forms would end the admin's own session at once.
+  if (person.name === admin.me) return forms;
+  const login = [element("h3", {}, t("Login")), ...(await factorForms(admin.ask, person.name)), resetForm(admin, person), disableForm(admin, person)];
+  return [...forms, ...tokenForms(admin, person), ...login, ...removalForms(admin, person)];
 }
 
 function roleForm(admin, person) {

@@ -45,6 +45,7 @@ export function offerMemberList() {
   $("chat").classList.toggle("no-members", ofAll().hidesMembers === true);
   $("members-close").onclick = close;
   $("show-members").onclick = () => ($("members-panel").checkVisibility({ visibilityProperty: true }) ? close() : showMemberList());
+  $("show-bans").onclick = async () => shownRoom && (await import("../admin/bans.js")).showBans(shownRoom);
   field.oninput = () => {
     chat.members?.search(field.value.trim().replace(/^@/, ""));
     changed();
@@ -84,6 +85,7 @@ export function drawMemberList(room) {
   shownRoom = room;
   const { here, absent, away, count, more, showMore } = chat.members.show(room);
   $("invite").hidden = !mayInvite(room);
+  $("show-bans").hidden = !room.listing || room.isConversation || Boolean(room.held) || !isModerator(room);
   $("more-members").onclick = showMore ?? null;
   const state = [room.me, people.version, isModerator(room), room.isConversation, room.isLocked, count, here, more, absent, "", ...room.moderators, "", ...away, [...here, ...absent].map(statusOf)].join();
   if (state === shownState) return;

@@ -179,13 +179,13 @@ export function form({ name, verb, className = "plain" }, children, work) {
   return made;
 }
 
-/** @type {(label: string, link: string) => HTMLFormElement} Shows a link that the user passes on. */
-export function copyForm(label, link) {
+/** @type {(label: string, link: string, done?: string) => HTMLFormElement} Shows a link or a token that the user passes on. */
+export function copyForm(label, link, done = t("The link is copied.")) {
   const field = element("input", { name: "link", dir: "ltr", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
   return form({ name: "copy", verb: t("Copy"), className: "primary" }, [labelled(label, field)], async () => {
     field.select();
     await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error(t("The browser refused. Copy the selected link yourself."))));
-    return t("The link is copied.");
+    return done;
   });
 }
 
