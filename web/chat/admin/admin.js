@@ -143,7 +143,7 @@ export class Administration {
     }
     const field = searchField(t("Find a person"));
     const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
-    return [element("div", { className: "bar" }, field, makeBot, invite), ...list];
+    return [element("div", { className: "bar" }, field, invite, makeBot), ...list];
   }
 
   /** @param {Person} person */
