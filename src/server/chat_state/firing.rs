@@ -79,9 +79,9 @@ impl Overview<'_> {
                 let due = marks.timers(user).iter().take_while(move |timer| {
                     timer.at <= now_ms && (now.has_rules(V0_9) || !waits(user, timer))
                 });
-                due.filter_map(move |timer| match timer.is_spent() {
-                    true => Some(plan_of(user, timer, now_ms)),
-                    false => (!waits(user, timer)).then(|| chat_of(user, timer)),
+                due.filter_map(move |timer| {
+                    let plan = timer.is_spent().then(|| plan_of(user, timer, now_ms));
+                    plan.or_else(|| (!waits(user, timer)).then(|| chat_of(user, timer)))
                 })
             },
         )

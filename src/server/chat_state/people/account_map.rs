@@ -121,7 +121,7 @@ impl AccountMap {
     /// The accounts that the last entry has added or removed, or that PEOPLE now lists differently.
     pub(crate) fn relisted(&self) -> impl Iterator<Item = &String> {
         let differs = |(name, before): &(&String, &Option<Listing>)| {
-            self.by_name.get(*name).map(Listing::of) != **before
+            self.by_name.get(name).map(Listing::of) != **before
         };
         self.touched.iter().filter(differs).map(|(name, _)| name)
     }

@@ -5,6 +5,7 @@ use crate::domain::TokenId;
 use crate::domain::content::Role;
 use crate::domain::content::mail::Email;
 use crate::domain::provider::Subject;
+use crate::server::chat_state::mail::Mailbox;
 
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,12 +38,12 @@ impl Tag {
     /// The tags of `account`.
     pub(super) fn all_of(account: &Account) -> impl Iterator<Item = Self> {
         let mailbox = account.mail.as_deref();
-        let addresses = mailbox.into_iter().flat_map(|mailbox| mailbox.addresses());
+        let addresses = mailbox.into_iter().flat_map(Mailbox::addresses);
         let states = [
             (Self::Staff, account.role >= Role::Moderator),
             (Self::QueuedMail, mailbox.is_some_and(|mailbox| mailbox.count_letters() > 0)),
             (Self::RefusedMail, account.own_address().is_some_and(|own| own.refusal.is_some())),
-            (Self::CollectedMail, mailbox.is_some_and(|mailbox| mailbox.collects())),
+            (Self::CollectedMail, mailbox.is_some_and(Mailbox::collects)),
         ];
         let states = states.into_iter().filter(|(_, holds)| *holds && !account.is_disabled);
         addresses

@@ -17,8 +17,8 @@ use crate::server::chat_state::marks::Followed;
 use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
+use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 

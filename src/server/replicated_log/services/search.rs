@@ -85,8 +85,8 @@ impl SearchJob {
             users.filter(|user| storage.rights().may_know_user(guest, user)).cloned().collect()
         });
         move || {
-            let all = accounts.iter().flat_map(|accounts| accounts.iter());
-            let shown = all.filter(|(user, account)| {
+            let Some(accounts) = accounts else { return Vec::new() };
+            let shown = accounts.iter().filter(|(user, account)| {
                 !account.display_name.is_empty()
                     && known.as_ref().is_none_or(|known| known.contains(*user))
             });

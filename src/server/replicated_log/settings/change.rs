@@ -82,6 +82,18 @@ fn refusal(msg: &Message, reason: String) -> RequestError {
     RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
 }
 
+/// One of the `chosen` settings that a server of version 0.8 would ignore. `values` are all settings after the change.
+fn needing_rules_0_9(
+    engine: &LogEngine,
+    core: &Core,
+    chosen: &Choices,
+    values: &Values,
+) -> Option<String> {
+    let longer = overruled::new_longer_room(engine, core, values);
+    let excluded = chosen.contains_key("previews-except").then(|| "previews-except".into());
+    longer.map(|item| format!("retain-room {item}")).or(excluded)
+}
+
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, msg, step, .. } = request;
     let session = &core.author_of(request)?;
@@ -107,12 +119,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut all = choices(engine);
     all.extend(chosen.clone());
     let values = values_of(all, cluster_of(engine, core));
-    if let Some(item) = overruled::new_longer_room(engine, core, &values) {
-        must_have_rules(V0_9, &format!("retain-room {item}"), &engine.storage, msg)?;
-    }
-    // An older server would ignore the list.
-    if chosen.contains_key("previews-except") {
-        must_have_rules(V0_9, "previews-except", &engine.storage, msg)?;
+    if let Some(setting) = needing_rules_0_9(engine, core, &chosen, &values) {
+        must_have_rules(V0_9, &setting, &engine.storage, msg)?;
     }
     compare(engine, core, &values, &mut checked).map_err(refuse)?;
     let trials = &mut engine.services.settings.trials;

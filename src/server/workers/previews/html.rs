@@ -112,7 +112,7 @@ impl Tags {
                         b"base" if tags.base.is_none() => tags.base = attribute("href"),
                         b"input" => {
                             tags.has_password |= attribute("type")
-                                .is_some_and(|kind| kind.eq_ignore_ascii_case("password"))
+                                .is_some_and(|kind| kind.eq_ignore_ascii_case("password"));
                         }
                         b"title" => is_in_title = !is_in_drawing && tags.title.is_empty(),
                         b"svg" => is_in_drawing = !tag.self_closing,

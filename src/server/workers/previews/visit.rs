@@ -89,7 +89,7 @@ pub(super) fn card_of(
         let base = base.unwrap_or_else(|| url.clone());
         match page.refresh.as_ref().and_then(|target| resolved(Some(&base), target)) {
             Some(target) if target != url => {
-                (next, visit.redirects) = (target, visit.redirects + 1)
+                (next, visit.redirects) = (target, visit.redirects + 1);
             }
             _ if visit.redirects > 0
                 && (page.asks_for_password || is_login(&url) && !is_login(&first)) =>
