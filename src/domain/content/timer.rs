@@ -155,6 +155,11 @@ impl Timer {
         self.repeat.is_some() && self.planned_ms == 0
     }
 
+    /// For a repeating timer, the latest time that a clock must have shown. If that clock was ahead, the timer would stay silent.
+    pub(crate) fn relies_on_ms(&self) -> Option<u64> {
+        self.repeat.as_ref().map(|_| if self.is_spent() { self.at } else { self.planned_ms })
+    }
+
     /// Makes a message that cannot go to `place` a single reminder, so that its text is not lost. Returns whether it has repeated.
     pub(crate) fn give_back(&mut self, place: &str, reason: &str) -> bool {
         let ends_repeat = self.repeat.take().is_some();

@@ -190,9 +190,7 @@ impl ReplicatedStorage {
         let ended = self.jumps.all.advance(step);
         if now.has_rules(V0_8) {
             if self.jumps.under_rules.advance(step).is_some() || now.ms < before_ms {
-                let latest_ms = self.jumps.under_rules.latest_ms(now.ms);
-                self.marks.end_future_times(now.ms, latest_ms);
-                self.marks.end_future_plans(now.ms, latest_ms);
+                self.marks.end_future_times(now.ms, self.jumps.under_rules.latest_ms(now.ms));
             }
             self.now.held_ms = self.jumps.removal_held_ms(now.ms);
         }

@@ -10,9 +10,10 @@
 use super::firing::TIMER_SESSION;
 use super::marks::Marks;
 use super::people::cards::zone_named;
-use super::{Effect, Now};
+use super::{Effect, Now, Overview, ReplicatedStorage};
 use crate::domain::content::repeat::Repeat;
 use crate::domain::content::timer::{Timer, TimerRequest};
+use crate::domain::timestamp::JUMP_MS;
 use crate::domain::{Kind, Message};
 
 /// The times of `repeat` after `after_ms`. An unknown zone has none. Applying an entry must not ask this.
@@ -21,7 +22,7 @@ pub(crate) fn times_after(repeat: &Repeat, after_ms: u64) -> impl Iterator<Item 
     std::iter::successors(Some(after_ms), move |ms| repeat.next_after(*ms, zone.as_ref()?)).skip(1)
 }
 
-/// The entry that gives the spent `timer` of `user` its first time after `now_ms`. It cancels a timer that has none.
+/// The entry that gives `timer` of `user` its first time after `now_ms`. It cancels a timer that has none.
 pub(super) fn plan_of(user: &str, timer: &Timer, now_ms: u64) -> Message {
     let id = timer.id.clone();
     let plan = match timer.repeat.as_ref().and_then(|repeat| times_after(repeat, now_ms).next()) {
@@ -38,27 +39,30 @@ impl Marks {
         let (TimerRequest::Change { id, .. } | TimerRequest::Cancel { id }) = plan else {
             return Effect::Nothing;
         };
-        let is_spent = |timer: &Timer| timer.id == *id && timer.is_spent();
-        let is_open = self.timers(&entry.sender_id).iter().any(is_spent);
+        let is_ahead = |timer: &Timer| timer.relies_on_ms() > Some(now.ms.saturating_add(JUMP_MS));
+        let mut named = self.timers(&entry.sender_id).iter().filter(|timer| timer.id == *id);
+        let is_open = named.any(|timer| timer.is_spent() || is_ahead(timer));
         if is_open && self.change_timer(entry, plan.clone(), now).is_ok() {
             Effect::Noted
         } else {
             Effect::Nothing
         }
     }
+}
 
-    /// Makes each timer spent whose time was chosen after `latest_ms`, which only a wrong clock has shown.
-    pub(super) fn end_future_plans(&mut self, now_ms: u64, latest_ms: u64) {
-        let is_ahead = |timer: &Timer| timer.repeat.is_some() && timer.planned_ms > latest_ms;
-        let is_stuck = |timer: &Timer| is_ahead(timer) || timer.is_spent() && timer.at > latest_ms;
-        let owners =
-            self.due_accounts(u64::MAX).filter(|user| self.timers(user).iter().any(is_stuck));
-        for user in owners.cloned().collect::<Vec<_>>() {
-            let mut timers = self.timers(&user).to_vec();
-            for timer in timers.iter_mut().filter(|timer| is_stuck(timer)) {
-                (timer.at, timer.planned_ms) = (now_ms, 0);
-            }
-            self.set_timers(&user, timers);
-        }
+impl Overview<'_> {
+    /// The entries that give a time after `now_ms` to each timer whose time was chosen by a clock that has been corrected since.
+    pub(crate) fn corrected_plans(self, now_ms: u64) -> impl Iterator<Item = Message> {
+        let ReplicatedStorage { marks, sites, jumps, now, .. } = self.0;
+        let latest_ms = jumps.latest_ms(now.ms);
+        marks.planning_after(latest_ms).filter(|user| sites.fires_timers_of(user)).flat_map(
+            move |user| {
+                let ahead = marks
+                    .timers(user)
+                    .iter()
+                    .filter(move |timer| timer.relies_on_ms() > Some(latest_ms));
+                ahead.map(move |timer| plan_of(user, timer, now_ms))
+            },
+        )
     }
 }

@@ -68,6 +68,8 @@ pub(crate) struct Marks {
     followers: BTreeMap<String, BTreeSet<String>>,
     /// Another one: the time of each account's next timer.
     next_timers: BTreeSet<(u64, String)>,
+    /// Another one: the latest [`relies_on_ms`](crate::domain::content::timer::Timer::relies_on_ms) of each account's timers.
+    latest_plans: BTreeSet<(u64, String)>,
     /// Another one: the root of each thread about which an account has made a choice.
     choices: Relation<Index, Box<str>>,
     /// Another one: the accounts that have each message in their inbox.

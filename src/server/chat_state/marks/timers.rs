@@ -45,11 +45,30 @@ impl Marks {
         self.next_timers.iter().take_while(move |it| it.0 <= now_ms).map(|it| &it.1)
     }
 
-    /// Makes a `change` that may concern the timers of `user`, and keeps their index.
+    /// The accounts with a repeating timer that relies on a time after `latest_ms`.
+    pub(crate) fn planning_after(&self, latest_ms: u64) -> impl Iterator<Item = &String> {
+        self.latest_plans
+            .iter()
+            .rev()
+            .take_while(move |(ms, _)| *ms > latest_ms)
+            .map(|(_, user)| user)
+    }
+
+    /// Makes a `change` that may concern the timers of `user`, and keeps their indexes.
     pub(super) fn with_timers_indexed(&mut self, user: &str, change: impl FnOnce(&mut Self)) {
         let first = |it: &Self| it.timers(user).first().map(|it| (it.at, user.to_string()));
         first(self).inspect(|it| _ = self.next_timers.remove(it));
+        let latest = |marks: &Self| {
+            marks
+                .timers(user)
+                .iter()
+                .filter_map(Timer::relies_on_ms)
+                .max()
+                .map(|ms| (ms, user.to_string()))
+        };
+        latest(self).inspect(|plan| _ = self.latest_plans.remove(plan));
         change(self);
+        self.latest_plans.extend(latest(self));
         self.next_timers.extend(first(self));
     }
 

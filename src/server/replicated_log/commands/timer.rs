@@ -5,6 +5,7 @@ use crate::domain::content::timer::{NextTimes, Purpose, TimerList, TimerRequest}
 use crate::domain::ids::partner;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::timestamp::is_jump;
 use crate::server::chat_state::repeating::times_after;
 use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Request;
@@ -23,7 +24,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut times = Vec::new();
     if let Some(repeat) = asked.repeat() {
         must_have_rules(V0_9, "a repeating timer", storage, msg)?;
-        times.extend(times_after(repeat, step.wall_ms).take(TIMES_SHOWN));
+        // The timer will go by the leader's clock, even if this server's clock is wrong.
+        let log_ms = storage.log_time_ms();
+        let now_ms = if is_jump(log_ms, step.wall_ms) { log_ms } else { step.wall_ms };
+        times.extend(times_after(repeat, now_ms).take(TIMES_SHOWN));
         if times.is_empty() {
             let text = text!(
                 "a repetition needs weekdays or a day of the month, a time of day, and a zone such as Europe/Berlin"

@@ -10,7 +10,7 @@ use crate::domain::content::mail::{Email, MailAnswer, MailRequest, MailStatus};
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Content, Kind, Message, RefusedRequest, Token};
+use crate::domain::{ChatText, Content, Kind, Message, RefusedRequest, Token};
 use crate::server::chat_state;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
@@ -34,6 +34,8 @@ const FORGOT_PERIOD: Duration = Duration::from_mins(10);
 const REFUSALS_TOLD: usize = 5;
 /// The most bytes of each text in a preview.
 const PREVIEW_BYTES_MAX: usize = 400;
+/// The most bytes of a text's tags that do not count towards that limit.
+const PREVIEW_TAG_BYTES_MAX: usize = 1000;
 
 pub(crate) const HANDLER: Handler = Handler { request, append, answer, ..PLAIN };
 
@@ -164,7 +166,10 @@ fn preview(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let unread = unread.map_err(|_| engine.blocks.wait(request))?;
     let short = |msg: &Message| {
         let text = msg.content.text();
-        let content = Content::Text(text[..text.floor_char_boundary(PREVIEW_BYTES_MAX)].into());
+        // The tag of a server's notice can be longer than its words.
+        let tags = ChatText::parse(text).tags.len().min(PREVIEW_TAG_BYTES_MAX);
+        let content =
+            Content::Text(text[..text.floor_char_boundary(tags + PREVIEW_BYTES_MAX)].into());
         Message { content, ..as_shown(msg) }
     };
     let messages = unread.iter().map(short).collect();

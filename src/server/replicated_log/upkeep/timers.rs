@@ -46,7 +46,8 @@ impl Upkeep {
         let waits = |user: &String, timer: &Timer| {
             timer.at > safe_ms && !new.contains(&(user.clone(), timer.at))
         };
-        let due = Overview(storage).due_timers(now_ms, waits).take(FIRED_MAX);
+        let due = Overview(storage).due_timers(now_ms, waits);
+        let due = due.chain(Overview(storage).corrected_plans(now_ms)).take(FIRED_MAX);
         self.fired =
             due.map_while(|entry| appender.append_own(entry, step)).last().unwrap_or(self.fired);
     }
