@@ -52,6 +52,7 @@ pub(crate) mod operation;
 mod people;
 pub(crate) mod personal;
 pub(crate) mod plan;
+pub(crate) mod poll;
 mod push;
 pub(crate) mod quiet;
 #[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]

@@ -99,7 +99,9 @@ fn shapes(before: Option<char>, c: char, after: Option<char>) -> bool {
         }
         // These select the text form or the picture form of a character.
         '\u{fe0e}' | '\u{fe0f}' => {
-            before.is_some_and(|c| c > '~' && !c.is_alphabetic() && !is_hidden(c))
+            let is_key =
+                |c: char| (c.is_ascii_digit() || "#*".contains(c)) && after == Some('\u{20e3}');
+            before.is_some_and(|c| is_key(c) || c > '~' && !c.is_alphabetic() && !is_hidden(c))
         }
         _ => false,
     }
@@ -108,6 +110,11 @@ fn shapes(before: Option<char>, c: char, after: Option<char>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_keycap_is_an_emoji() {
+        assert_eq!(visible("1\u{fe0f}\u{20e3} 1\u{fe0f}"), "1\u{fe0f}\u{20e3} 1\\u{fe0f}");
+    }
 
     #[test]
     fn what_cannot_be_seen_is_escaped() {

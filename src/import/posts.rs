@@ -143,6 +143,10 @@ impl Sender<'_> {
             let what = "messages that are split, for their length or their many files";
             self.plan.report.changed.add(what, &post.id);
         }
+        if post.poll.is_some() && self.plan.rules < V0_9 {
+            let what = "polls that become texts, because the upgrade to 0.9 is not finished";
+            self.plan.report.changed.add(what, &post.id);
+        }
         let references = post.references.as_ref().filter(|_| is_first);
         ImportedPost {
             extras: Extras {
@@ -155,6 +159,7 @@ impl Sender<'_> {
             in_room: post.is_in_room && self.takes_pins(),
             room: self.plan.rooms[number].source.clone(),
             action: post.is_action,
+            poll: post.poll,
             root: self.root_of(post, key),
             edited_ms: post.edited_ms.filter(|ms| *ms <= TIME_MAX_MS).unwrap_or(0),
             reactions: if is_first { self.reactions_of(post) } else { Vec::new() },

@@ -208,6 +208,7 @@ pub(crate) struct Post {
     pub(crate) text: String,
     /// Whether it says what the sender does, as `/me` does.
     pub(crate) is_action: bool,
+    pub(crate) poll: Option<crate::domain::content::poll::Poll>,
     /// For a reply: the id of the root of its thread.
     pub(crate) thread: Option<String>,
     /// The time of that root, by which it is found if an earlier export had it.

@@ -213,6 +213,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         time_ms: line.counted_ms.unwrap_or(line.ms),
         text,
         is_action: line.action,
+        poll: line.poll,
         thread: line.thread.map(|root| root.to_string()),
         thread_ms: None,
         is_in_room: line.in_room,

@@ -125,6 +125,20 @@ class Later(unittest.TestCase):
         self.bob = Bot(other, "bob")
         self.assertEqual((self.timers(), self.ann.ask(self.server, "GET", "groups")[1]), ([], {"groups": {"support": ["ann"]}}))
 
+    def test_a_poll_takes_votes_and_no_edits_in_the_terminal_and_survives_an_export(self):
+        self.team()
+        poll = "\x01TAGS +roundtable/poll\x01Tea?\n1\ufe0f\u20e3 yes\n2\ufe0f\u20e3 no"
+        with Client(self.server, "ann", self.ann.token) as ann:
+            ann.say(poll)
+        enter = self.terminal()
+        enter("/edit #2 Coffee?", "a poll cannot be edited")
+        enter("/react #2 2", "reacted 2\ufe0f\u20e3")
+        archive, other = self.cluster.folder / "all.zip", self.start(1)
+        self.cluster.run("export", self.cluster.folder / "n1", "--all", "--to", archive)
+        other.operate("import", "roundtable", archive)
+        with Client(other.servers[0], "ann", other.operate("user", "token", "ann").stdout.strip()) as ann:
+            self.assertEqual(ann.ask("HISTORY", room_id="lobby", content={"last": 1})["content"]["messages"][0]["content"], poll)
+
     def terminal(self):
         """Starts ann's terminal client. Returns a function that types a line, and waits for a text."""
         keys, screen = pty.openpty()

@@ -23,10 +23,8 @@ class Calendar(TwoRooms):
 
     def test_a_reminder_repeats_at_the_times_that_its_dialog_has_shown(self):
         page = self.log_in()
-        page.type("#field", "/remind water the plants" + ENTER)
-        page.wait_for("[name=timer] [name=period]")
-        choose(page, "period", "weekly")
-        page.wait_for(".next-times li")
+        page.type("#field", "/remind water the plants every Friday at 8" + ENTER)
+        page.wait_for(".next-times li", "Friday")
         page.js(TICK, [])
         page.wait_for(".next-times", "Choose at least one day.")
         page.js(TICK, ["1"])
@@ -63,6 +61,9 @@ class Calendar(TwoRooms):
         for weekday in range(1, 8):
             choose(page, f"kind{weekday}", "hours" if weekday < 5 else "no" if weekday == 5 else "whole")
         page.screenshot("quiet-days")
+        fill(page, "hours", to1="22:00")
+        page.wait_for("[name=hours] .outcome", "two different times for Monday")
+        self.assertTrue(page.js("return document.querySelector('[name=hours] .outcome').getBoundingClientRect().bottom <= innerHeight"))
         fill(page, "hours", to1="08:30")
         page.wait_for("[name=hours] .outcome", "saved")
         week = self.ann.ask("HOME")["content"]["card"]["quiet_week"]

@@ -48,6 +48,9 @@ class DailyWork(Case):
             return [message["content"] for message in ann.ask("HISTORY", room_id="lobby", content={"since": 0})["content"]["messages"] if message["type"] == "CHAT" and message.get("content")]
 
         page.until("only the messages of eve are gone", lambda: kept() == ["stays"])
+        page.click("#admin .bar > :last-child")
+        fill(page, "bot", full="Bob")
+        page.wait_for(".question", "A removed account was called @bob")
 
     def test_a_bot_gets_a_token_and_a_new_one_after_the_last_is_revoked(self):
         def shown_token():

@@ -24,9 +24,11 @@ class UsualCommands(Case):
             page.wait_for("#my-status", status)
         submit(page, too_long := "/status " + "x" * 300)
         page.until("the refused line is back", lambda: page.js("return field.value") == too_long)
-        for line in ("/dnd 5 minutes", "/leave now"):
-            self.assertEqual(submit(page, line), line)
-        for line, shown in (("/status", "[name=profile]"), ("/dnd", "[name=pause]"), ("/dm", "#chooser-list li")):
+        self.assertEqual(submit(page, "/leave now"), "/leave now")
+        for line, status in (("/dnd for 5 minutes", "Do not disturb"), ("/dnd off", "Online")):
+            submit(page, line)
+            page.wait_for("#my-status", status)
+        for line, shown in (("/status", "[name=profile]"), ("/dnd", "[name=pause]"), ("/dnd a while", "[name=pause]"), ("/dm", "#chooser-list li")):
             submit(page, line)
             page.wait_for(shown)
             page.press(ESCAPE)

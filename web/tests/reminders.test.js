@@ -28,3 +28,16 @@ test("words that are no time, or only half of one, stay whole", () => {
     assert.deepEqual(reminderIn(typed, NOW), { text: typed, at: undefined }, typed);
   }
 });
+
+test("a repetition is understood whole, or stays text", () => {
+  for (const [typed, text, weekdays, minute] of [
+    ["me to send the report every Monday at 9", "send the report", [1], 540],
+    ["every weekday at 9:30pm to lock up", "lock up", [1, 2, 3, 4, 5], 1290],
+    ["every Sunday, Tuesday and Friday: run", "run", [2, 5, 7], 540],
+    ["stretch every day 14:00", "stretch", [1, 2, 3, 4, 5, 6, 7], 840],
+  ]) assert.deepEqual(reminderIn(typed, NOW, true), { text, repeat: { weekdays, minute } }, typed);
+  for (const typed of ["report every other Monday at 9", "report at 10 every Monday", "every day at 25 tea", "every Monday evening tea"]) {
+    assert.deepEqual(reminderIn(typed, NOW, true), { text: typed, at: undefined }, typed);
+  }
+  assert.deepEqual(reminderIn("tea every Monday at 9", NOW), { text: "tea every Monday at 9", at: undefined });
+});

@@ -45,7 +45,13 @@ impl TerminalClient {
 
     pub(super) fn react(&self, word: &str, argument: &str) -> Result<(), String> {
         let (Numbered { index, room, .. }, emoji) = self.chosen(argument, false)?;
-        let emoji = as_reaction(emoji).ok_or_else(|| {
+        // A number is a vote in a poll.
+        let vote = match emoji.parse::<u8>() {
+            Ok(10) => Some("🔟".into()),
+            Ok(digit @ 1..10) => Some(format!("{digit}\u{fe0f}\u{20e3}")),
+            _ => None,
+        };
+        let emoji = as_reaction(vote.as_deref().unwrap_or(emoji)).ok_or_else(|| {
             format!("{emoji:?} is no emoji; use /{word} 🎉, or /{word} #3 :tada:")
         })?;
         let react = React { index, emoji, remove: word == "unreact" };

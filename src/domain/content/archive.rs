@@ -97,6 +97,8 @@ pub(crate) struct ArchivedMessage {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) action: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) poll: Option<super::poll::Poll>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<Index>,
     #[serde(skip)]
     pub(crate) replies: Vec<Index>,

@@ -282,6 +282,9 @@ pub(crate) struct ImportedPost {
     pub(crate) text: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) action: bool,
+    /// Needs the rules of version 0.9.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) poll: Option<super::poll::Poll>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) root: Option<PostKey>,
     #[serde(skip_serializing_if = "is_zero")]

@@ -66,10 +66,10 @@ pub(crate) struct Meaning {
     /// The length of a mention, in code points.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) chars: u64,
-    /// In the answer for a single name, to an operator: whether a removed account had it.
+    /// In the answer for a single name, to an operator or an admin: whether a removed account had it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) was_removed: bool,
-    /// In the same answer: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
+    /// In that answer to an operator: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) messages: u64,
     /// In the answer for a single name: whether it may be the mistyped title of a private room that the asker knows.

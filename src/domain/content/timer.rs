@@ -102,14 +102,13 @@ impl TimerRequest {
 
     /// The rule that the request names, unless that ends a repetition.
     pub(crate) fn repeat(&self) -> Option<&Repeat> {
-        match self {
-            Self::Set(timer) => timer.repeat.as_deref(),
-            Self::Change { repeat, .. } => {
-                repeat.as_deref().filter(|rule| **rule != Repeat::default())
-            }
-            Self::Times { repeat } => Some(repeat),
-            Self::Cancel { .. } | Self::List => None,
-        }
+        let given = match self {
+            Self::Set(timer) => &timer.repeat,
+            Self::Change { repeat, .. } => repeat,
+            Self::Times { repeat } => return Some(repeat),
+            Self::Cancel { .. } | Self::List => return None,
+        };
+        given.as_deref().filter(|rule| **rule != Repeat::default())
     }
 
     /// The card of the timer that it sets.

@@ -314,6 +314,7 @@ impl Archivist<'_> {
             ms: details.written_ms.or(msg.timestamp).unwrap_or_default(),
             text: said.action().unwrap_or(said.text.into()).into(),
             action: said.action().is_some(),
+            poll: crate::domain::content::poll::Poll::of(&said),
             replies: details.replies,
             thread: details.thread,
             in_room: details.in_room && details.thread.is_some(),

@@ -20,7 +20,7 @@ use super::messages::details::Details;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8};
+use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
@@ -511,7 +511,9 @@ fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> String {
     let in_room =
         root.filter(|_| post.in_room && now.has_rules(V0_4)).map(|_| ChatText::IN_ROOM.into());
     let quote = post.extras.quote.as_ref().map(|_| QUOTE_TAG.into());
-    let tags = &[reply, in_room, files, quote].into_iter().flatten().collect::<Vec<_>>().join(";");
+    let poll = post.poll.filter(|_| now.has_rules(V0_9)).map(|poll| poll.tag().into());
+    let tags =
+        &[reply, in_room, files, quote, poll].into_iter().flatten().collect::<Vec<_>>().join(";");
     let kind = if post.action { TextKind::Action } else { TextKind::Words };
     ChatText { tags, kind, text: &post.text }.to_string()
 }

@@ -11,14 +11,11 @@ import { element } from "../widgets/dom.js";
 const DAY_MINUTES = 24 * 60;
 const NIGHT = [22 * 60, 7 * 60];
 
-/** @param {string} suffix of the fields' names @param {number[]} hours */
-function hourFields(suffix, [fromMinute, toMinute]) {
+/** @param {string} suffix of the fields' names @param {number[]} hours @param {string} fault what to say if both times are equal */
+function hourFields(suffix, [fromMinute, toMinute], fault) {
   const [from, to] = [timeField(`from${suffix}`, fromMinute), timeField(`to${suffix}`, toMinute % DAY_MINUTES)];
   const chosen = () => {
-    if (from.value === to.value) {
-      to.focus();
-      throw new Error(t("Choose two different times."));
-    }
+    if (from.value === to.value) throw new Error(fault);
     return [minuteOf(from.value), minuteOf(to.value)];
   };
   return { labels: [labelled(tc("time of day", "From"), from), labelled(tc("time of day", "Until"), to)], chosen };
@@ -28,10 +25,10 @@ function hourFields(suffix, [fromMinute, toMinute]) {
 function dayRow(weekday, stored) {
   const storedKind = stored[0] === stored[1] ? "no" : stored[1] - stored[0] === DAY_MINUTES ? "whole" : "hours";
   const kind = choice(`kind${weekday}`, { no: t("Off"), hours: t("At these hours"), whole: t("All day") }, storedKind);
-  const hours = hourFields(String(weekday), storedKind === "hours" ? stored : NIGHT);
+  const name = weekdayName(weekday, "long");
+  const hours = hourFields(String(weekday), storedKind === "hours" ? stored : NIGHT, t("Choose two different times for {{weekday}}.", { weekday: name }));
   const follow = () => hours.labels.map((label) => offer(label, kind.value === "hours" && !kind.disabled));
   kind.oninput = follow;
-  const name = weekdayName(weekday, "long");
   const node = element("div", { className: "quiet-day", role: "group", aria: { label: name } }, labelled(name, kind), ...hours.labels);
   return { weekday, node, follow, chosen: () => ({ no: [0, 0], whole: [0, DAY_MINUTES] })[kind.value] ?? hours.chosen() };
 }
@@ -40,7 +37,7 @@ function dayRow(weekday, stored) {
 export function hoursForm() {
   const { quiet_hours: hours, quiet_week: week } = home.card;
   const usual = hours ? [hours.from, hours.to] : NIGHT;
-  const daily = hourFields("", usual);
+  const daily = hourFields("", usual, t("Choose two different times."));
   const rows = weekdays().map((weekday) => dayRow(weekday, week?.days[weekday - 1] ?? usual));
   const about = hint(t("Hours such as 22:00 until 07:00 cover the morning and the evening of the same day."));
   const weekly = element("div", { className: "quiet-days" }, about, ...rows.map((row) => row.node));

@@ -1,12 +1,11 @@
 // The view in which an admin manages the named groups, such as @support.
 
 import { checkedUserName, proposal } from "../account/user_name.js";
-import { home } from "../model/home.js";
 import { nameOf, people } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { choosePeople } from "../widgets/chooser.js";
-import { confirmed, form, hint, labelled } from "../widgets/dialog.js";
+import { form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { rowOf } from "../widgets/paged.js";
 import { formatList, t, tc } from "../text/language.js";
@@ -37,7 +36,3 @@ export async function groupsView(admin) {
     element("ul", { className: "rows" }, ...rows.map((row) => element("li", {}, row))),
   ];
 }
-
-/** Asks the admin if a new account would take the mentions of a group. @param {string} name of the account */
-export const mayHideGroup = async (name) =>
-  !home.groups.has(name) || confirmed(t("A group is called {{name}}, too. {{mention}} will mention the new account, and no longer the group’s members.", { name, mention: `@${name}` }), t("Use this name"));

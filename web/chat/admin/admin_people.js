@@ -2,7 +2,7 @@
 
 import { chatUrl } from "../model/chat_url.js";
 import { displayNameForm } from "../account/account.js";
-import { mayHideGroup } from "./admin_groups.js";
+import { mayTakeName } from "./admin_names.js";
 import { NAME_MAX, NameFields, saveRealName } from "../account/user_name.js";
 import { deliveryLine, invitationPart } from "../account/mail.js";
 import { button, choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
@@ -100,7 +100,7 @@ export function invitationView(admin, typed, room) {
     const { name } = person;
     const free = await unused(admin, name);
     if (free !== name) throw new Error(t("{{taken}} is taken. {{free}} is free.", { taken: `@${name}`, free: `@${free}` }));
-    if (!(await mayHideGroup(name)) || !(await isAnotherPerson(admin, person.realName))) return;
+    if (!(await mayTakeName(name)) || !(await isAnotherPerson(admin, person.realName))) return;
     const link = await invite(admin, { kind: "add", name, ...fieldsOf(role.value) });
     // The link must be shown even if the rest is refused. A restricted guest gets no default rooms.
     const faults = [await saveRealName(admin.ask, person)];

@@ -29,14 +29,16 @@ export function removalForms(admin, { name, login }) {
   /** @type {(kind: string, verb: string, about: string, consequence: () => string | Promise<string>) => HTMLFormElement} */
   const removal = (kind, verb, about, consequence) => form({ name: kind, verb }, [hint(about)], async () => {
     const sentences = [
-      t("Remove {{user}} for good? Its sessions end, and its tokens and webhooks stop working.", { user }),
+      kind === "erase"
+        ? t("Erase {{user}} with all its messages? Its sessions end, and its tokens and webhooks stop working.", { user })
+        : t("Remove {{user}} for good? Its sessions end, and its tokens and webhooks stop working.", { user }),
       await consequence(),
       login === "sign-on" && t("The next single sign-on makes a new account. To keep this person out, disable the account instead."),
     ];
     if (!(await confirmed(sentences.filter(Boolean).join("\n\n"), verb))) return undefined;
     await admin.ask("ACCOUNT", { kind, name });
     await admin.showSection("people");
-    return void say(t("The account {{user}} is removed.", { user }));
+    return void say(kind === "erase" ? t("The account {{user}} is removed, and its messages are being erased.", { user }) : t("The account {{user}} is removed.", { user }));
   });
   return [
     element("h3", {}, t("Remove for good")),

@@ -18,7 +18,7 @@ export async function roomsView(admin) {
     const { rooms, next } = await askDirectory(field.value.trim().replace(/^#/, ""), after);
     return { rows: rooms.map((room) => archiveForm(admin, room)), next };
   };
-  const about = hint(t("To ban somebody from a room, open the room, and choose “Bans” below its members."));
+  const about = hint(`${t("To ban somebody from a room, open the room, and choose “Bans” below its members.")} ${t("If you open a public room, you join it.")}`);
   return [about, element("div", { className: "bar" }, field), ...(await paged(t("Nothing found."), pageOf, field))];
 }
 

@@ -1,6 +1,6 @@
 // The views in which an admin makes and revokes incoming webhooks. src/domain/webhook.rs explains their secrets.
 
-import { mayHideGroup } from "./admin_groups.js";
+import { mayTakeName } from "./admin_names.js";
 import { NameFields, saveRealName } from "../account/user_name.js";
 import { chatUrl } from "../model/chat_url.js";
 import { confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
@@ -44,7 +44,7 @@ function addForm(admin, rooms) {
     if (ids.length > 1) throw new Error(t("Several rooms have this title. Give one of the names {{names}}.", { names: formatList(ids, "disjunction") }));
     const [room = typed] = ids;
     if (!isName(room)) throw new Error(t("No room has this title."));
-    if (!(await mayHideGroup(name))) return;
+    if (!(await mayTakeName(name))) return;
     const made = await newWebhook();
     if (!made) throw new Error(t("Webhooks need a page with https. `roundtable user add NAME --webhook ROOM` makes them, too."));
     try {

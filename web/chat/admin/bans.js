@@ -31,7 +31,7 @@ async function ban(room, user) {
   if (!(await confirmed(t("Ban {{name}} from {{room}}? This person is removed from the room, and cannot return until the ban is lifted.", values), t("Ban")))) return false;
   // The ban comes first, so that the user cannot return in between. A user who is not in the room needs no KICK.
   await ask("MODE", { change: { rule: { ban: user } } }, room.id);
-  await ask("KICK", { user, reason: "" }, room.id).catch((error) => error.code === "UNKNOWN_USER" || Promise.reject(error));
+  await ask("KICK", { user, reason: t("You are banned from this room.") }, room.id).catch((error) => error.code === "UNKNOWN_USER" || Promise.reject(error));
   return true;
 }
 

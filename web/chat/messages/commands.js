@@ -156,11 +156,11 @@ function builtIn(word, rest) {
     case "?":
       return { wish: "help" };
     case "call":
-    case "dnd":
     case "leave":
     case "mute":
     case "unmute":
       return rest ? { wrong: t("{{command}} takes no text.", { command: `/${word}` }) } : { wish: word };
+    case "dnd":
     case "poll":
     case "remind":
     case "status":

@@ -13,8 +13,8 @@ const oneLine = (text) => text.replace(/[\s\p{Cc}]+/gu, " ").trim();
 /** @param {import("../model/rooms.js").Room} room @param {() => void} onPosted @param {string} [words] the question */
 export function startPoll({ id, title }, onPosted, words = "") {
   const sheet = new Sheet(t("Start a poll"));
-  const question = element("input", { name: "question", dir: "auto", autocomplete: "off", required: true, maxLength: 300, autofocus: true, value: oneLine(words) });
-  const options = element("textarea", { name: "options", dir: "auto", rows: 5, required: true, maxLength: 1000 });
+  const question = element("input", { name: "question", dir: "auto", autocomplete: "off", required: true, maxLength: 300, autofocus: !words, value: oneLine(words) });
+  const options = element("textarea", { name: "options", dir: "auto", rows: 5, required: true, maxLength: 1000, autofocus: Boolean(words) });
   const choices = choice("choices", { one: t("One option"), several: t("Several options") }, "one");
   const post = async () => {
     const poll = { question: oneLine(question.value), options: options.value.split("\n").map(oneLine).filter(Boolean), allowsSeveral: choices.value === "several" };

@@ -20,7 +20,7 @@ export class RepeatFields {
   #isMonthly = false;
   #questions = 0;
 
-  /** @param {Repeat | undefined} repeat the present rule @param {Date} proposal gives the values that the rule lacks */
+  /** @param {Partial<Repeat> | undefined} repeat the present rule @param {Date} proposal gives the values that the rule lacks */
   constructor(repeat, proposal) {
     const ticked = repeat?.weekdays ?? [proposal.getDay() || 7];
     this.boxes = weekdays().map((weekday) => element("input", { type: "checkbox", name: "weekday", value: weekday, checked: ticked.includes(weekday), aria: { label: weekdayName(weekday, "long") } }));
@@ -47,7 +47,7 @@ export class RepeatFields {
 
   /** Rejects with a sentence if the fields make no rule. @returns {Promise<{repeat: Repeat, times: number[]}>} */
   async chosen() {
-    const ticked = this.boxes.filter((box) => box.checked).map((box) => Number(box.value));
+    const ticked = this.boxes.filter((box) => box.checked).map((box) => Number(box.value)).sort();
     if (!this.#isMonthly && ticked.length === 0) throw new Error(t("Choose at least one day."));
     const wrong = [this.day, this.time].find((field) => field.willValidate && !field.validity.valid);
     if (wrong) throw new Error(wrong.validationMessage);

@@ -25,7 +25,7 @@ import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 import { RepeatFields } from "./repeat_fields.js";
 
-/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, repeat?: import("../text/week.js").Repeat, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, repeat?: Partial<import("../text/week.js").Repeat>, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -98,7 +98,9 @@ function scheduleFields({ at, room_id: room, repeat }) {
     // An empty rule ends a repetition.
     if (!rule || !period.value) return { at: single.chosen(), repeat: repeat && {} };
     const next = await rule.chosen();
-    return { at: next.times[0], repeat: next.repeat };
+    // The next time may have been moved, and an edit of the text keeps it.
+    const isSame = Object.entries(next.repeat).every(([field, value]) => String(value) === String(Object(repeat)[field]));
+    return { at: isSame && at && at > chatNow() ? at : next.times[0], repeat: next.repeat };
   };
   return { fields: home.hasRules0_9 ? [labelled(t("Repeat"), period), ...single.fields, place] : single.fields, chosen };
 }
@@ -126,7 +128,7 @@ export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room
     if (room && quote && words.value !== value) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
     const wish = { ...schedule, text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
-    else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", quote, link_preview, ...wish }, room);
+    else await ask("TIMER", { kind: "set", id: randomHex(4), what: room ? "message" : "reminder", quote, link_preview, ...wish }, room);
     sheet.dialog.close();
     done?.();
     const outcome = room

@@ -1,6 +1,7 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
-import { setStatus } from "../account/status.js";
+import { home } from "../model/home.js";
+import { pause, setStatus } from "../account/status.js";
 import { proposal } from "../account/user_name.js";
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
 import { choosePeople } from "../widgets/chooser.js";
@@ -308,12 +309,12 @@ function refusalOf(wish) {
 function grant(wish, user, words, refuse) {
   const { present, roster } = chat;
   if (wish === "help") showDialog($("help"));
-  else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow()), isTyped: true });
+  else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow(), home.hasRules0_9), isTyped: true });
   else if (wish === "call") $("start-call").click();
   else if (wish === "poll") showPollDialog(words);
   else if (wish === "dm") showPeople();
   else if (wish === "leave") leaveRoom();
-  else if (wish === "dnd") $("show-quiet").click();
+  else if (wish === "dnd") pause(words).catch(({ reason }) => refuse(t("That did not work: {{reason}}.", { reason })));
   else if (wish === "status" && !words) $("show-profile").click();
   else if (wish === "status") setStatus(words).catch(({ reason }) => refuse(t("That did not work: {{reason}}.", { reason })));
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => refuse(t("Not invited: {{reason}}.", { reason })));

@@ -175,7 +175,9 @@ export function form({ name, verb, className = "plain" }, children, work) {
       outcome.classList.add("error");
     }
     submit.ariaDisabled = null;
+    if (outcome.textContent) outcome.scrollIntoView({ block: "nearest" });
   };
+  made.addEventListener("input", () => outcome.classList.contains("error") && outcome.replaceChildren());
   return made;
 }
 

@@ -8,9 +8,10 @@ use super::{
     Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, must_all_run, must_have_rules,
 };
 use crate::domain::content::controls::Revision;
+use crate::domain::content::poll::Poll;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Index, Message};
+use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
@@ -42,7 +43,22 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         edit.link_preview =
             Some(usable.ok_or_else(|| link_previews::TURNED_OFF.of(request.msg))?.into());
     }
+    if !edit.remove_preview
+        && edit.link_preview.is_none()
+        && is_own_poll(engine, request, edit.index)
+    {
+        let text = text!("a poll cannot be edited; delete it, and start another one");
+        return Err(text.invalid(&request.msg.message_id).into());
+    }
     engine.change_message(core, request, edit.index, &edit)
+}
+
+/// An edit would change the meaning of the votes. If the message is not in memory, the request waits for it later, and comes here again.
+fn is_own_poll(engine: &LogEngine, request: Request, index: Index) -> bool {
+    let said = engine.storage.messages.message(&request.msg.room_id, index).ok().flatten();
+    said.is_some_and(|said| {
+        said.sender_id == request.user && Poll::of(&ChatText::parse(said.content.text())).is_some()
+    })
 }
 
 fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {

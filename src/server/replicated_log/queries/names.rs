@@ -85,7 +85,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         && only.ids.is_empty()
     {
         let (people, rooms) = (&engine.storage.people, &engine.storage.rooms);
-        only.was_removed = of == Sought::Person && session.is_empty() && people.knows_account(name);
+        let manages = session.is_empty() || people.must_be(Role::Admin, session).is_ok();
+        only.was_removed = of == Sought::Person && manages && people.knows_account(name);
         only.is_near_private_title = of == Sought::Room
             && rooms.private_near(name).any(|id| engine.may_know(core, reader(session), id));
     }
