@@ -1,13 +1,12 @@
 """Single sign-on and the second factor in a real browser."""
 
 import contextlib
-import os
 
 from tests.harness.bots import save_authority
 from tests.harness.browser import ENTER, PASSWORD, Case
-from tests.harness.doors import THREE, App, ask, irc, join, post
+from tests.harness.doors import THREE, App, irc, join, post
 from tests.harness.providers import AUDIENCE, Authlib, Glewlwyd, Mock, flags_for
-from tests.harness.servers import Proxy, until
+from tests.harness.servers import Proxy
 
 
 def arrive(browser, selector):
@@ -19,12 +18,6 @@ def arrive(browser, selector):
         return False
 
     browser.until(f"{selector} is shown", is_there)
-
-
-def wait_until_provider_is_missed(server):
-    """The login form shows only what its server knows, and a server knows of a dead provider only after its attempts have failed."""
-    begin = {"kind": "begin", "secret": os.urandom(16).hex(), "redirect": "https://chat.example.org/"}
-    until(f"{server.name} misses the provider", lambda: "does not answer" in ask(server, "LOGIN", begin).get("reason", ""))
 
 
 def make_token(browser, code=None):
@@ -85,9 +78,6 @@ class InBrowser(Case):
         self.assertEqual(irc(chat.servers[2], "ann", make_token(browser), sasl=True), "903")
         browser.screenshot("sign-on-account")
         browser.click(".sheet [title=Close]")
-        for server in chat.servers:
-            if server.process.poll() is None:
-                wait_until_provider_is_missed(server)
         browser.own_menu("#leave")
         browser.wait_for("#sign-on-problem", "does not answer")
         browser.screenshot("sign-on-problem")

@@ -23,6 +23,7 @@ import { t, tc } from "../text/language.js";
 const PENDING = `${ALL}.sign-on`;
 const PAGE = new URL(".", location.href).href;
 const INSTALL_MS_MAX = 3000;
+const CHECK_EVERY_MS = 10_000;
 
 /**
  * Leaves the page for the provider, or throws an Error.
@@ -141,6 +142,18 @@ function showWays(ways, link) {
 
 let offers = 0;
 
+/**
+ * Keeps the form's word about the provider true. A server checks its provider when a sign-on begins, and otherwise only every few minutes.
+ * @param {number} offer @param {string | undefined} problem what the form shows @param {Link} [link]
+ */
+async function watchProvider(offer, problem, link) {
+  if (offer !== offers || !$("sign-on").offsetParent) return;
+  if (!document.hidden) await askAnyServer({ type: "LOGIN", content: { kind: "begin", secret: randomHex(16), redirect: PAGE } });
+  const { sign_on: ways = { problem } } = document.hidden ? {} : await askAnyServer({ type: "STATUS" });
+  if (offer === offers && ways.problem !== problem) showWays(ways, link);
+  setTimeout(() => watchProvider(offer, ways.problem, link), CHECK_EVERY_MS);
+}
+
 /** Completes the login form with the team's name and the provider. @param {Link} [link] */
 export async function offerSignOn(link) {
   offers += 1;
@@ -158,4 +171,5 @@ export async function offerSignOn(link) {
   const others = servers.map((/** @type {{id: string, address: string}} */ { id, address }) => ({ id, address }));
   keepForAll({ signOn: ways && { ...ways, problem: undefined }, servers: others, ...(address === HOME && { homeId: node }) });
   showWays(ways, link);
+  void watchProvider(mine, ways?.problem, link);
 }
