@@ -40,7 +40,7 @@ SITES_TEST = $(UNITTEST) tests/sites
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
 .PHONY: texts references web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs site site-test
-.PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
+.PHONY: races check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
 
@@ -61,6 +61,11 @@ stage-inputs:
 
 test-long: build-tests textbook-raft-sim ## run further seeds of tests that CI runs with a few, before a release
 	SEEDS=20 $(TEST) --test simulation keeps_its_promises
+
+# The stages with real servers and browsers.
+RACES = process-test model-torture-test test-api test-browser team-test operation-test sites-test login-test push-test mail-test bots-test acme-test
+races: build-tests ## repeat the stages RACES beside a busy processor, ROUNDS=5 times, and count each test's failures
+	@scripts/races.sh '$(or $(ROUNDS),5)' '$(RACES)' $(SHARED_BUILD)
 
 build-tests:
 	@$(TEST) --no-run
