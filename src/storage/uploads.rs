@@ -52,6 +52,11 @@ impl Uploads {
         Self(path)
     }
 
+    /// The folder that this one is in.
+    pub(crate) fn data_folder(&self) -> &Path {
+        self.0.parent().unwrap_or(&self.0)
+    }
+
     pub(crate) fn path_of(&self, (number, hash): FileId) -> PathBuf {
         self.0.join(format!("{number}-{hash}"))
     }
@@ -64,7 +69,7 @@ impl Uploads {
         source: &mut dyn Read,
     ) -> io::Result<FileHash> {
         match files::create_folder(&self.0) {
-            Ok(()) => File::open(self.0.parent().unwrap_or(&self.0))?.sync_all()?,
+            Ok(()) => File::open(self.data_folder())?.sync_all()?,
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
             Err(error) => return Err(error),
         }

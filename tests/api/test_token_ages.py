@@ -80,7 +80,7 @@ class TokenAges(unittest.TestCase):
 
     def test_explain_names_old_tokens_until_their_meaning_is_settled(self):
         self.open("dcf98994-raft")
-        until("the server has found its files", lambda: "shared file" not in self.cluster.operate("explain").stdout)
+        self.assertNotIn("shared file", self.cluster.operate("explain").stdout)
         old = self.tokens["ci"]
         [named] = re.findall(r"\bci \([^)]*\)", self.explained())
         new = self.new_token()

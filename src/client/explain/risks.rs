@@ -45,13 +45,28 @@ fn few_voters(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     }
 }
 
+/// A sentence about the `parts` of a data folder, the largest first. Servers before version 0.9 name none.
+fn users_of_space(parts: &BTreeMap<String, u64>) -> String {
+    let mut sizes: Vec<_> =
+        parts.iter().map(|(part, mib)| (mib.saturating_mul(1 << 20), part)).collect();
+    sizes.sort_unstable_by(|one, other| other.cmp(one));
+    let named: Vec<_> =
+        sizes.iter().map(|(bytes, part)| format!("{part} {}", size_text(*bytes))).collect();
+    if named.is_empty() {
+        String::new()
+    } else {
+        format!(" The data folder has: {}.", named.join(", "))
+    }
+}
+
 fn filling_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     let (node, disk) = (&status.node, status.operation.disk?);
     let [free, size] =
         [disk.free_mib, disk.size_mib].map(|mib| size_text(mib.saturating_mul(1 << 20)));
-    (disk.free_mib < (disk.size_mib / 10).clamp(512, 10 * 1024)).then(|| {
+    disk.is_filling().then(|| {
+        let users = users_of_space(&status.operation.disk_use);
         Condition::DiskFills.trouble(
-            format!("The disk of {node} has {free} of {size} left. Uploads stop at 256 MiB, and messages when it is full."),
+            format!("The disk of {node} has {free} of {size} left. Uploads stop at 256 MiB, and messages when it is full.{users}"),
             "Free space or enlarge the disk. To move files to an object store: roundtable settings set files-at=s3://BUCKET s3-endpoint=URL s3-credentials=FILE. To limit the history: roundtable settings set retain DURATION",
         )
     })
@@ -171,6 +186,14 @@ mod tests {
             let text = told(&[json!({"disk": {"free_mib": free, "size_mib": size}})]);
             assert_eq!(text.contains("disk of n1"), is_named, "{free} of {size}");
         }
+    }
+
+    #[test]
+    fn a_filling_disk_names_what_uses_it() {
+        let disk = json!({"free_mib": 400, "size_mib": 4096});
+        let text =
+            told(&[json!({"disk": disk, "disk_use": {"log": 30, "files": 2048, "history": 700}})]);
+        assert!(text.contains("has: files 2GiB, history 700MiB, log 30MiB."), "{text}");
     }
 
     #[test]

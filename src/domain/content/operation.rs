@@ -53,6 +53,9 @@ pub(crate) struct Operation {
     pub(crate) sites: Option<super::sites::SitesStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) disk: Option<DiskStatus>,
+    /// While the disk fills: the MiB of each part of the data folder, such as `files`. Small parts are left out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) disk_use: BTreeMap<String, u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) bucket: Option<BucketStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -166,6 +169,13 @@ pub(crate) struct SeenCopies {
 pub(crate) struct DiskStatus {
     pub(crate) free_mib: u64,
     pub(crate) size_mib: u64,
+}
+
+impl DiskStatus {
+    /// Whether an operator must act.
+    pub(crate) fn is_filling(self) -> bool {
+        self.free_mib < (self.size_mib / 10).clamp(512, 10 * 1024)
+    }
 }
 
 /// With `--files-at`.

@@ -29,6 +29,7 @@ pub(crate) struct Jobs {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reports {
     pub(crate) disk: Option<DiskStatus>,
+    pub(crate) disk_use: std::collections::BTreeMap<String, u64>,
     pub(crate) bucket: Option<BucketStatus>,
     pub(crate) bucket_owner: Option<Ownership>,
     pub(crate) backup: Option<BackupStatus>,
@@ -90,6 +91,7 @@ impl Jobs {
         let reports = self.reports.clone();
         Operation {
             disk: reports.disk,
+            disk_use: reports.disk_use.clone(),
             bucket: reports.bucket,
             backup: reports.backup,
             bucket_owner: reports.bucket_owner,

@@ -37,6 +37,8 @@ pub(crate) const SYNCED: Handler = Handler { tell: wake_fetcher, ..PLAIN };
 pub(crate) struct LocalFiles {
     /// How many more bytes the disk takes. `None` if this server stores no files.
     pub(crate) free_bytes: Option<u64>,
+    /// Whether a sweep has listed the folder. Until then no file is known to be missing.
+    is_listed: bool,
     /// The last file that the latest sweep has looked for.
     swept_to: Index,
     /// The files up to that one that this server lacks.
@@ -56,8 +58,13 @@ impl LocalFiles {
 
     /// Of the files up to `swept_to`, this server lacks the `missing` ones.
     pub(crate) fn note_sweep(&mut self, swept_to: Index, missing: BTreeSet<Index>) {
-        (self.swept_to, self.missing) = (swept_to, missing);
+        (self.is_listed, self.swept_to, self.missing) = (true, swept_to, missing);
         self.arrived = self.arrived.split_off(&(swept_to + 1));
+    }
+
+    /// The folder has these `later` files, too. After a start, the state gets them only when the log is applied.
+    pub(crate) fn note_later(&mut self, later: impl Iterator<Item = Index>) {
+        self.arrived.extend(later);
     }
 
     /// The disk is a cache, so new files need not arrive. The `missing` files are neither there nor in the bucket.
@@ -107,6 +114,9 @@ impl LocalFiles {
 /// sender has given up, or the other site has dropped the original. Such an upload stays reserved for a day.
 pub(crate) fn count_missing(engine: &LogEngine) -> u64 {
     let (files, local) = (&engine.storage.files, &engine.services.files);
+    if !local.is_listed {
+        return 0;
+    }
     let swept = local.missing.iter().filter_map(|number| files.file(*number));
     let newer = files
         .files_after(local.swept_to)

@@ -15,6 +15,7 @@ use crossbeam_channel::{Receiver, select};
 use super::FileService;
 use super::Reach;
 use super::orders::now_ms;
+use super::usage;
 use crate::domain::Index;
 use crate::domain::content::operation::DiskStatus;
 use crate::server::chat_state::Overview;
@@ -38,8 +39,9 @@ impl FileService<'_> {
     /// The body of `files`.
     pub(super) fn keep(&self, woken: &Receiver<()>) {
         let (mut checked_day, mut sweep_at) = (None, Instant::now());
+        let mut measure_at = Instant::now();
         while !self.in_use.is_stopped() {
-            self.tell_space();
+            self.tell_space(&mut measure_at);
             self.fetch_uploads();
             if Instant::now() >= sweep_at {
                 let rest = self.sweep(&mut checked_day).unwrap_or_else(|error| {
@@ -57,12 +59,24 @@ impl FileService<'_> {
     }
 
     /// Notes the free space for STATUS. Files may have a disk of their own; then the fuller one counts.
-    fn tell_space(&self) {
+    /// While that disk fills, it also notes what uses the space, the next time at `measure_at`.
+    fn tell_space(&self, measure_at: &mut Instant) {
         let space =
             [self.folder.space(), self.folder.in_bucket().space()].into_iter().flatten().min();
         let disk =
             space.map(|[free, size]| DiskStatus { free_mib: free >> 20, size_mib: size >> 20 });
-        self.shell.update_reports(|reports| reports.disk = disk);
+        let (begin, is_filling) = (Instant::now(), disk.is_some_and(DiskStatus::is_filling));
+        let parts = (is_filling && begin >= *measure_at).then(|| {
+            let parts = usage::of_parts(self.folder.data_folder(), &|| self.fetch_uploads());
+            *measure_at = Instant::now() + (begin.elapsed() * REST_FACTOR).max(LOOK_INTERVAL);
+            parts
+        });
+        self.shell.update_reports(|reports| {
+            reports.disk = disk;
+            if parts.is_some() || !is_filling {
+                reports.disk_use = parts.unwrap_or_default();
+            }
+        });
     }
 
     /// Fetches the uploads that other servers have synced, the smallest first, and reports them.
@@ -125,7 +139,12 @@ impl FileService<'_> {
         let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
         let missing = wanted.difference(&present).map(|id| id.0).collect();
         let swept_to = wanted.last().map_or(0, |id| id.0);
-        self.shell.tell_files(|files| files.note_sweep(swept_to, missing));
+        let later: Vec<Index> =
+            present.iter().map(|id| id.0).filter(|number| *number > applied).collect();
+        self.shell.tell_files(|files| {
+            files.note_sweep(swept_to, missing);
+            files.note_later(later.into_iter());
+        });
         // The newest first: people look at those.
         let absent = wanted.iter().rev().filter(|id| !present.contains(id));
         for id in absent.chain(wanted.intersection(&present).filter(is_due)) {

@@ -37,6 +37,7 @@ mod courier;
 mod keeper;
 mod orders;
 mod places;
+mod usage;
 
 use cache::Cache;
 use checks::Checks;
