@@ -64,7 +64,11 @@ fn a_failure_is_a_short_story_that_its_command_repeats() {
 
 #[test]
 fn an_action_that_is_never_allowed_fails_the_run() {
-    expect("--on raft --seeds 0", 1, "Never allowed, so not tested: AddAccount, Archive");
+    expect(
+        "--on raft --seeds 0",
+        1,
+        "Never allowed, so not tested: AddAccount, AddPreview, Archive",
+    );
 }
 
 #[test]

@@ -193,7 +193,7 @@ mod tests {
         let disk = json!({"free_mib": 400, "size_mib": 4096});
         let text =
             told(&[json!({"disk": disk, "disk_use": {"log": 30, "files": 2048, "history": 700}})]);
-        assert!(text.contains("has: files 2GiB, history 700MiB, log 30MiB."), "{text}");
+        assert!(text.contains("has: files 2 GiB, history 700 MiB, log 30 MiB."), "{text}");
     }
 
     #[test]

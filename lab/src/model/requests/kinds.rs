@@ -94,7 +94,10 @@ fn the_generated_deeds_send_what_the_table_says() {
         for action in draw(Stage::Torture, seed, &[]).actions {
             match &action {
                 Action::Event(event) => situation.apply(event),
-                Action::Deed(who, deed) if situation.chat.allows(who, deed) != Verdict::Refused => {
+                Action::Deed(who, deed)
+                    if ![Verdict::Refused, Verdict::Undefined]
+                        .contains(&situation.chat.allows(who, deed)) =>
+                {
                     let frame = super::request(&situation.chat, who, deed, &Value::Null);
                     sent.insert((action.name(), frame["type"].as_str().unwrap().to_string()));
                     situation.chat.apply(who, deed);
