@@ -56,6 +56,7 @@ import-bench: ## import 100,000 and 1 million messages into three servers, and a
 timers-bench: ## compare the time of a write and the memory with 100,000 waiting timers and without (Linux)
 	@cargo build --profile $(PROFILE) --locked
 	MALLOC_ARENA_MAX=2 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.timers_bench
+	MALLOC_ARENA_MAX=2 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.timers_bench repeating
 
 sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32; SEEDS=3 runs three seeds
 	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture

@@ -1,6 +1,7 @@
-"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers, which repeat. Linux only.
+"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers. Linux only.
 
 In the other, each account replaces one timer as often and then cancels it, because a server also keeps the end of its log in memory.
+With the argument `repeating`, all timers repeat.
 """
 
 import hashlib
@@ -18,8 +19,9 @@ from tests.harness.servers import Client, Cluster
 from tests.long.files_bench import memory_mib
 
 ACCOUNTS, TIMERS, PAIRS, WRITES = 1000, 100, 100, 150
-REPEAT = {"weekdays": [1, 2, 3, 4, 5], "minute": 540, "zone": "Europe/Berlin"}
-RATIO_MAX, GROWTH_MIB_MAX = 1.05, 50
+RULE = {"repeat": {"weekdays": [1, 2, 3, 4, 5], "minute": 540, "zone": "Europe/Berlin"}} if "repeating" in sys.argv else {}
+# A rule takes some 150 bytes.
+RATIO_MAX, GROWTH_MIB_MAX = 1.05, 65 if RULE else 50
 
 
 def add_account(cluster: Cluster, number: int, keeps: bool) -> Bot:
@@ -27,7 +29,7 @@ def add_account(cluster: Cluster, number: int, keeps: bool) -> Bot:
     with Client(cluster.servers[number % 3], bot.name, bot.token, rooms=()) as client:
         for at in range(TIMERS):
             text = hashlib.sha512(f"{number} {at}".encode()).hexdigest()[:100]
-            timer = {"kind": "set", "id": text[:16] if keeps else "x" * 16, "what": "reminder", "at": 4 * 10**12 + at, "text": text, "repeat": REPEAT}
+            timer = {"kind": "set", "id": text[:16] if keeps else "x" * 16, "what": "reminder", "at": 4 * 10**12 + at, "text": text, **RULE}
             client.ask("TIMER", content=timer if keeps or at < TIMERS - 1 else {"kind": "cancel", "id": timer["id"]})
     return bot
 
