@@ -24,6 +24,8 @@ HOLD = """
 
 class Quotations(LinksCase):
     def enter(self, room):
+        # The dialog closes only when its message is acknowledged, and then rewrites the address.
+        self.page.until("no forward is under way", lambda: not self.page.shows("form[name=forward]"))
         self.page.js("location.hash = arguments[0]", room)
         self.page.wait_for("#title", room)
 

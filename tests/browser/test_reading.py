@@ -348,10 +348,16 @@ class Reading(TwoRooms):
 
     def test_the_button_and_end_skip_without_reading_and_the_arrow_points_to_the_unread_messages(self):
         indexes, page = self.open_plans(260), self.page
+
+        def settled_count():
+            """The button is drawn after the scrolling. The last message on the screen may be cut off, and then is unread."""
+            count, last_shown = page.texts("#to-end")[0].split()[0], page.js(ON_SCREEN)[-1].split()[1]
+            return int(count) <= 261 - int(last_shown) and count
+
         jumps = (lambda: page.click("#to-end"), lambda: page.type("#scroller", END), lambda: page.js("location.hash = arguments[0]", f"plans/{indexes[120]}"))
         for jump, last in zip(jumps, ("parcel 260", "parcel 260", "parcel 121"), strict=True):
             page.wait_for("#to-end", "new messages ↓")
-            unread = page.texts("#to-end")[0].split()[0]
+            unread = page.until("the button has counted what the screen shows", settled_count)
             jump()
             page.wait_for("#to-end", f"{unread} new messages ↑")
             self.assertIn(last, page.js(ON_SCREEN))
