@@ -2,7 +2,6 @@
 //!
 //! Each module becomes a function that returns its exports, and runs when it is first imported. That is enough for the forms that
 //! the page keeps to: an import has one line and renames nothing, an export is a constant, function or class, and there is no cycle.
-//! Browsers get no lines that are only comments, so no line of a template literal may begin like a comment.
 //! Folders have no folders in them. The result is a classic script, because a browser stores that compiled in a service worker's cache.
 
 const BEGINNING: &str = "\"use strict\";\nconst $made = {};\nconst $use = (path) => ($made[path] ??= $makers[path]());\nconst $makers = {\n";
@@ -18,7 +17,7 @@ pub(super) fn bundle<'a>(modules: impl Iterator<Item = (&'a str, &'a str)>) -> S
 fn body_of(name: &str, text: &str) -> String {
     let folder = &name[..name.find('/').map_or(0, |slash| slash + 1)];
     let (mut lines, mut exports) = (Vec::new(), Vec::new());
-    for line in without_comments(text) {
+    for line in text.lines() {
         let import = line.strip_prefix("import ").and_then(|rest| rest.split_once(" from "));
         if let Some((names, path)) = import {
             let (names, path) = (names.trim_start_matches("* as "), path.trim_end_matches(';'));
@@ -34,19 +33,6 @@ fn body_of(name: &str, text: &str) -> String {
         .replace("$use(\"../", "$use(\"")
 }
 
-/// The lines of `text`. Those that have only a comment are empty, so that an error's line can still be found in the source.
-fn without_comments(text: &str) -> impl Iterator<Item = &str> {
-    text.lines().scan(false, |is_in_block, line| {
-        let start = line.trim_start();
-        if !*is_in_block && !start.starts_with("/**") {
-            return Some(if start.starts_with("//") { "" } else { line });
-        }
-        let rest = start.split_once("*/").map(|(_, rest)| rest);
-        *is_in_block = rest.is_none();
-        Some(rest.unwrap_or_default())
-    })
-}
-
 /// The name that `declaration` declares.
 fn name_in(declaration: &str) -> Option<&str> {
     declaration.trim_start_matches("async ").split([' ', '(']).nth(1)
@@ -55,14 +41,6 @@ fn name_in(declaration: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_code_is_sent() {
-        let module =
-            "// a\n/**\n * b\n */\nf(1\n  * 2, \"//\");\n  /** @type {X} */ (y).z();\n/** c */";
-        let lines: Vec<&str> = without_comments(module).collect();
-        assert_eq!(lines, ["", "", "", "", "f(1", "  * 2, \"//\");", " (y).z();", ""]);
-    }
 
     #[test]
     fn imports_become_calls_and_exports_are_returned() {
