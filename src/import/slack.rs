@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use self::directory::{Labels, add_person, room};
 pub(crate) use self::fetch::Fetcher;
-use self::files::{file_in, is_day};
+use self::files::file_in;
 use super::archive::{Archive, Listing, comparable};
 use super::json::{self, list, text};
 use super::records::{Attachment, Export, ImportError, Opened, RoomKind, Sink};
@@ -171,8 +171,10 @@ impl Slack {
         for number in 0..total {
             let name = &self.archive.entries()[number].name;
             if folder_of_day(name).is_some() {
-                // An entry with another name than a date is a day only if it has a message.
-                let mut has_messages = name.rsplit('/').next().is_some_and(is_day);
+                // An entry whose name is no date and no number is a day only if it has a message.
+                let stem = name.rsplit('/').next().unwrap_or_default().trim_end_matches(".json");
+                let mut has_messages =
+                    stem.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
                 // The second pass reports damage.
                 let _ = json::elements("", self.archive.read(number).1, |message| {
                     self.context.labels.learn(&message);

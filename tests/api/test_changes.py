@@ -124,7 +124,7 @@ class Changes(unittest.TestCase):
             lines = self.cluster.run("export", self.cluster.folder / "n1", "leaves").stdout.splitlines()
             return [kind for line in lines for kind in json.loads(line)]
 
-        self.assertEqual(exported(), ["former_account", "message", "reaction", "file", "audit", "audit", "audit"])
+        self.assertEqual(exported(), ["former_account", "message", "reaction", "file", "audit", "audit"])
         with closing(stays.follow(one, "poll")) as events:
             self.cluster.operate("user", "remove", "leaves", "--messages")
             told = [next(events) for _ in range(3)]

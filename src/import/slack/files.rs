@@ -12,7 +12,7 @@ fn is_id(text: &str) -> bool {
 }
 
 /// Whether `name` has the form `2024-03-01.json`.
-pub(super) fn is_day(name: &str) -> bool {
+fn is_day(name: &str) -> bool {
     let date = name.strip_suffix(".json").filter(|date| date.len() == "2024-03-01".len());
     date.is_some_and(|date| date.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-'))
 }

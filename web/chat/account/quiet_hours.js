@@ -50,7 +50,7 @@ export function hoursForm() {
     for (const row of rows) row.follow();
   };
   days.dispatchEvent(new Event("input"));
-  for (const label of daily.labels) label.oninput = () => Object.assign(days, { value: "all" });
+  for (const label of daily.labels) label.querySelector("input")?.addEventListener("input", () => Object.assign(days, { value: "all" }));
   return form({ name: "hours", verb: t("Save") }, [labelled(t("Quiet hours"), days), labelled(t("Time zone"), zone), ...daily.labels, weekly], async () => {
     const fromMonday = rows.toSorted((one, other) => one.weekday - other.weekday);
     const spans = days.value === "week" ? fromMonday.map((row) => row.chosen()) : [days.value === "all" ? daily.chosen() : [0, 0]];
