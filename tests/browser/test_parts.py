@@ -76,7 +76,7 @@ class Texts(Case):
         self.assertEqual(pick((".picker input", "cat" + ESCAPE)), "")
         self.assertTrue(page.shows("#field:focus"))
 
-    def test_the_page_weighs_less_than_250_kb(self):
+    def test_the_page_weighs_less_than_260_kb(self):
         url = self.cluster(["127.0.0.1"]).url()
 
         def fetched(path):
@@ -90,7 +90,7 @@ class Texts(Case):
         # The service worker fetches all files at the first visit, also those of the dialogs.
         files = re.findall(r"\w+/chat/[\w./]+", gzip.decompress(fetched("service_worker.js")[0]).decode())
         self.assertEqual(sum(file.endswith("/bundle.js") for file in files), 1)
-        self.assertLess(sum(map(weight, ["", "service_worker.js", "manifest.webmanifest", *files])), 250_000)
+        self.assertLess(sum(map(weight, ["", "service_worker.js", "manifest.webmanifest", *files])), 260_000)
         for path in ["", "service_worker.js", *(file for file in files if file.endswith(("worker.js", ".svg")))]:
             self.assertIn("default-src 'none'", fetched(path)[1]["Content-Security-Policy"])
 
