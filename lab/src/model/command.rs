@@ -197,8 +197,8 @@ impl Batch<'_> {
         say!("\n{}", self.tally);
         let (mut untried, is_trial) = (self.tally.never_allowed(), args.upgrade_from.is_some());
         if is_trial {
-            untried
-                .retain(|name| Verb::VARIANTS.iter().any(|verb| Sort::Deed(*verb).name() == *name));
+            let on_trial = || Verb::VARIANTS.iter().filter(|verb| !verb.needs_upgrade());
+            untried.retain(|name| on_trial().any(|verb| Sort::Deed(*verb).name() == *name));
         }
         if is_trial && untried.is_empty() {
             say!("Each deed was allowed during the trial of the upgrade.");

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::backlog::{Attempt, Backlog};
 use super::chat::Name;
-use super::chat::deed::Deed;
+use super::chat::deed::{Deed, Verb};
 use super::chat::rules::Verdict;
 use super::chat::sight::{Way, picture_of};
 use super::clients::Clients;
@@ -94,7 +94,7 @@ impl Player {
             Action::Deed(_, Deed::FireTimer(..)) if !self.situation.is_whole() => false,
             // A site on trial drops what such a deed makes.
             Action::Deed(_, deed)
-                if deed.needs_upgrade() && !self.situation.upgrade.is_finished() =>
+                if Verb::from(deed).needs_upgrade() && !self.situation.upgrade.is_finished() =>
             {
                 false
             }

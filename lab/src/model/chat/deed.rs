@@ -72,6 +72,13 @@ pub(crate) enum Deed {
     AddEmoji(Name, bool),
 }
 
+impl Verb {
+    /// Whether the page offers the deed only after the upgrade to 0.9 is finished.
+    pub(crate) fn needs_upgrade(self) -> bool {
+        matches!(self, Self::AddPreview | Self::RepeatTimer | Self::SetQuietWeek)
+    }
+}
+
 impl Deed {
     pub(crate) fn changes_account(&self) -> bool {
         matches!(self, Self::SetRole(..) | Self::Disable(..) | Self::Erase(_))
@@ -170,11 +177,6 @@ impl Deed {
                     | Self::RepeatTimer(_)
                     | Self::SetQuietWeek(_)
             )
-    }
-
-    /// Whether the page offers it only after the upgrade to 0.9 is finished.
-    pub(crate) fn needs_upgrade(&self) -> bool {
-        matches!(self, Self::AddPreview(..) | Self::RepeatTimer(_) | Self::SetQuietWeek(_))
     }
 
     /// Taking a right away is never dropped for another change.
