@@ -39,5 +39,6 @@ test("a repetition is understood whole, or stays text", () => {
   for (const typed of ["report every other Monday at 9", "report at 10 every Monday", "every day at 25 tea", "every Monday evening tea"]) {
     assert.deepEqual(reminderIn(typed, NOW, true), { text: typed, at: undefined }, typed);
   }
+  assert.deepEqual(reminderIn("in 2 hours to check every server", NOW, true), { text: "check every server", at: NOW + 7_200_000 });
   assert.deepEqual(reminderIn("tea every Monday at 9", NOW), { text: "tea every Monday at 9", at: undefined });
 });

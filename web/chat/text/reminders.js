@@ -19,6 +19,8 @@ const MORE_TIME = new RegExp(`^(?:${TIME}|at\\b|\\d|morning|noon|afternoon|eveni
 
 const WEEKDAY = `(?:${DAYS.join("|")})s?`;
 const RULE = `every (?:day|weekday|${WEEKDAY}(?:(?:,? and |, ?)${WEEKDAY})*)(?:,? ${CLOCK})?`;
+// A repetition that RULE may not cover, unlike "check every server".
+const ANY_RULE = new RegExp(`\\bevery (?:\\S+ )?(?:${WEEKDAY}|(?:day|weekday|weekend|week|month|year|hour|morning|evening|night)s?)\\b`, "i");
 const LEADING_RULE = new RegExp(`^(?<time>${RULE})(?:[:,]?\\s+|:?$)(?<text>.*)$`, "is");
 const TRAILING_RULE = new RegExp(`^(?<text>.*?)\\s(?<time>${RULE})$`, "is");
 
@@ -63,6 +65,6 @@ export function reminderIn(typed, now, mayRepeat = false) {
   if (repeating) return { ...repeating, text: repeating.text.replace(/^to\s+/i, "") };
   const { time, text } = (LEADING.exec(words) ?? TRAILING.exec(words))?.groups ?? {};
   // A part of "every other Monday at 9" is no single time.
-  const at = time && !MORE_TIME.test(text) && !/\bevery\b/i.test(text) ? momentOf(time.toLowerCase(), now) : undefined;
+  const at = time && !MORE_TIME.test(text) && !ANY_RULE.test(text) ? momentOf(time.toLowerCase(), now) : undefined;
   return { text: (at ? text : words).replace(/^to\s+/i, ""), at };
 }
