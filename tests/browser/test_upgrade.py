@@ -13,6 +13,19 @@ COUNT_FETCHES = """const text = Response.prototype.text;
   Response.prototype.text = function () { return text.call(this).finally(() => setTimeout(() => { window.fetched = (window.fetched ?? 0) + 1 })) }"""
 
 
+def calendar_offers(page):
+    """Whether the dialogs offer a repetition, and quiet hours by weekday."""
+    page.type("#field", "/remind" + ENTER)
+    page.wait_for("[name=timer] [name=at]")
+    repeats = page.shows("[name=timer] [name=period]")
+    page.js("document.querySelector('dialog[open]').close()")
+    page.own_menu("#show-quiet")
+    page.wait_for("[name=days]")
+    weekdays = page.js("return document.querySelector('[name=days] [value=week]') !== null")
+    page.js("document.querySelector('dialog[open]').close()")
+    return repeats, weekdays
+
+
 class Upgrade(Case):
     def test_an_older_page_offers_a_reload_that_brings_a_newer_one_and_keeps_the_draft(self):
         chat = self.cluster(["127.0.0.1"])
@@ -138,10 +151,14 @@ class Trial(Case):
         page.wait_for(".question", "cannot go back")
         page.click(".question .plain")
         self.assertFalse(ben.ask("HOME")["content"].get("has_rules_0_9"))
+        member = self.browser(chat.url())
+        member.log_in("ben", PASSWORD)
+        self.assertEqual(calendar_offers(member), (False, False))
         page.click("form[name=upgrade] button")
         page.click(".question .danger")
         page.wait_for("#admin:not(:has(form[name=upgrade])) form[name=team]")
         self.assertTrue(ben.ask("HOME")["content"]["has_rules_0_9"])
+        member.until("the open page offers what needs the new rules", lambda: calendar_offers(member) == (True, True))
         self.assertEqual([newest_record()[field] for field in ("by", "keys", "values")], ["ada", ["finished_upgrade"], {"version": "0.9"}])
         german.click("#admin nav [name=audit]")
         german.wait_for(".audit li", "das Upgrade auf 0.9 abgeschlossen")

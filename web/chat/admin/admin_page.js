@@ -7,6 +7,7 @@
 
 import { teamName } from "../model/home.js";
 import { changed } from "../model/state.js";
+import { clearGoodNews } from "../shell/notice.js";
 import { t } from "../text/language.js";
 import { Sheet } from "../widgets/dialog.js";
 import { $, element, icon, walk } from "../widgets/dom.js";
@@ -59,6 +60,7 @@ export class AdminPage extends Sheet {
   async showSection({ name, title }, view) {
     const question = this.mayLeave();
     if (question && !(await question)) return;
+    clearGoodNews();
     this.#hash = "";
     closeLayer(this.body);
     this.#hash = `#/admin/${name}`;
@@ -81,6 +83,7 @@ export class AdminPage extends Sheet {
   async show(title, view, back, path) {
     const question = this.mayLeave();
     if (question && !(await question)) return;
+    clearGoodNews();
     this.#openLevel(this.body, path ? `${this.#hash}/${path}` : this.#hash, () => this.#hash && back?.());
     this.dialog.classList.remove("at-section");
     await this.draw(title, view, () => dismiss(this.body));

@@ -30,10 +30,10 @@ function onJoined({ room, replay, gap, topic, readUntil, readIndex }) {
   recount(RECOUNT_MS);
 }
 
-function onClosed({ room, code, reason, isKicked }) {
+function onClosed({ room, code, reason, kickedBy }) {
   const known = chat.rooms.get(room);
-  chat.roster.lose(room, isKicked || known === chat.present);
-  publish("closed", { id: room, room: known, code, reason });
+  chat.roster.lose(room, kickedBy !== undefined || known === chat.present);
+  publish("closed", { id: room, room: known, code, reason, kickedBy });
 }
 
 function onHistory({ room, messages, asked }) {

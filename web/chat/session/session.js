@@ -270,7 +270,7 @@ export class Session {
     if (isOut && this.#rooms.delete(room)) this.unsent.release(room);
     if (isOut) this.#flush();
     this.#tell("changed", { what, name, room, content, at, seq });
-    if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${t("{{name}} removed you.", { name })} \u2068${content.reason ?? ""}\u2069` });
+    if (isOut) this.#tell("closed", { room, kickedBy: name, reason: content.reason ?? "" });
   }
 
   #onDelete(message) {

@@ -75,7 +75,8 @@ function onDeleted({ id, sender, messageId, seq }) {
 }
 
 /** @param {News["closed"]} news */
-function onClosed({ id, room, code, reason }) {
+function onClosed({ id, room, code, reason: given, kickedBy }) {
+  const reason = kickedBy ? `${t("{{name}} removed you.", { name: isolated(nameOf(kickedBy)) })} ${isolated(given)}` : given;
   const wasJumping = jump.excerpt?.id === id && !jump.excerpt.isOpened;
   const isShutOut = room?.isOpened && code === "NOT_ALLOWED";
   const sentence = isShutOut ? t("You are no longer in {{room}}. It is only for those who are invited.", { room: room.title }) : t("{{room}}: {{reason}}", { room: room?.title ?? titleOf(id), reason });

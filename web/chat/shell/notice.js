@@ -35,6 +35,7 @@ export const clearNotice = () => show("", []);
 export const say = (text) => show("", [text], NOTICE_MS);
 // Something did not work, for a moment.
 export const warn = (...parts) => show("warning", parts, NOTICE_MS * 2);
+export const clearGoodNews = () => timer && $("notice").className === "" && clearNotice();
 export const clearWarning = () => timer && $("notice").className === "warning" && clearNotice();
 
 const link = (href, text) => element("a", { href, target: "_blank", rel: "noopener" }, text);
