@@ -53,6 +53,12 @@ pub(super) fn is_group(name: &Name, servers: &Servers) -> Result<bool, StartErro
     Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.ids == [name.as_str()]))
 }
 
+/// Whether the last account with this name was removed.
+pub(super) fn was_removed(name: &Name, servers: &Servers) -> Result<bool, StartError> {
+    let found = resolve(&Resolve::one(Sought::Person, name, Prefer::Id), servers)?;
+    Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.was_removed))
+}
+
 /// The answer to an operator's `question`. `None` if it is refused.
 fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, StartError> {
     let question = question.clone().with_id("resolve");

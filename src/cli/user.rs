@@ -97,11 +97,11 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         AccountCommand::Add { name, options, .. } => choose_names(name, options.clone(), &servers)?,
         _ => None,
     };
-    let hidden_group = group_hidden_by(&what, &servers)?;
+    let warnings = name_warnings(&what, &servers)?;
     if let AccountCommand::Add { name, options: AddOptions { webhook: Some(room), .. }, .. } = what
     {
         webhook::add(&name, room, &servers, operator(&args.connect), args.page_url)?;
-        name_account(naming, hidden_group, &servers);
+        name_account(naming, &warnings, &servers);
         return Ok(Outcome::Done);
     }
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
@@ -128,7 +128,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         what = AccountCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token, .. } = execute(what)?;
-    name_account(naming, hidden_group, &servers);
+    name_account(naming, &warnings, &servers);
     if let Some(email) = args.mail
         && let AccountContent::Add { name, .. } | AccountContent::Reset { name, .. } = &request
     {
@@ -225,19 +225,21 @@ pub(super) fn invite(
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
 }
 
-/// The named group whose name the command `what` gives to an account.
-fn group_hidden_by(
+/// A warning for each meaning that the name of a new account has already.
+fn name_warnings(
     what: &AccountCommand<AddOptions>,
     servers: &Servers,
-) -> Result<Option<Name>, StartError> {
-    let AccountCommand::Add { name, .. } = what else { return Ok(None) };
-    Ok(names::is_group(name, servers)?.then(|| name.clone()))
+) -> Result<Vec<String>, StartError> {
+    let AccountCommand::Add { name, .. } = what else { return Ok(Vec::new()) };
+    let group = names::is_group(name, servers)?.then(|| naming::hides_group(name));
+    let removed = names::was_removed(name, servers)?.then(|| naming::follows_removed(name));
+    Ok(group.into_iter().chain(removed).collect())
 }
 
-/// Gives a new account its display name, if it gets one, and warns if it has taken the name of a group.
-fn name_account(naming: Option<Naming>, hidden_group: Option<Name>, servers: &Servers) {
-    if let Some(group) = hidden_group {
-        warn(&naming::hides_group(&group));
+/// Gives a new account its display name, if it gets one, and prints the `warnings` about its user name.
+fn name_account(naming: Option<Naming>, warnings: &[String], servers: &Servers) {
+    for warning in warnings {
+        warn(warning);
     }
     if let Some(naming) = naming
         && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))

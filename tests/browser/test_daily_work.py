@@ -38,6 +38,8 @@ class DailyWork(Case):
         agree(page)
         page.wait_for("#notice", "@eve is removed")
         page.click("#admin [data-of=bob]")
+        page.wait_for("form[name=remove]")
+        self.assertEqual(page.js("return notice.textContent"), "")
         page.click("form[name=remove] button")
         agree(page)
         page.wait_for("#notice", "@bob is removed")
@@ -116,3 +118,19 @@ class DailyWork(Case):
         page.click("form[name=lift] button")
         page.until("one ban is left", lambda: page.texts("form[name=lift] small") == ["@visitor"])
         bob.ask("JOIN_ROOM", room_id="lobby")
+
+    def test_a_removed_member_learns_the_moderators_display_name(self):
+        bob = self.client("bob")
+        bob.ask("PERSON", content={"display_name": "Bob Stone"})
+        self.servers.add_user("eve", PASSWORD)
+        bob.say("hello")
+        page = self.browser(self.servers.url() + "#lobby")
+        page.log_in("eve", PASSWORD)
+        page.wait_for("#talk", "Bob Stone")
+        bob.ask("KICK", room_id="lobby", content={"user": "eve", "reason": "<b>noise</b>"})
+        page.wait_for("#notice", "Bob Stone\u2069 removed you. \u2068<b>noise</b>")
+
+    def test_the_command_also_warns_of_a_removed_accounts_name(self):
+        self.servers.operate("user", "remove", "bob", "--yes")
+        self.assertIn("a removed account was called bob", self.servers.operate("user", "add", "bob", "--invite").stderr)
+        self.assertNotIn("removed", self.servers.operate("user", "add", "eve", "--invite").stderr)

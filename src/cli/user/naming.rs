@@ -32,6 +32,13 @@ pub(in crate::cli) fn hides_group(name: &Name) -> String {
     )
 }
 
+/// The warning for an account that has the name of a removed one.
+pub(super) fn follows_removed(name: &Name) -> String {
+    format!(
+        "a removed account was called {name}; its remaining messages, reactions and votes look like those of the new account"
+    )
+}
+
 /// `name` with the lowest number that makes it free.
 pub(super) fn another(name: &Name, is_taken: impl Fn(&str) -> bool) -> String {
     // Leaves room for the number.
