@@ -10,24 +10,39 @@
   const WEIGHTS = [
     [/(^|\/)(internals\/|reference\/(messages|archive|older-releases)|integrate\/protocol)/, 0.4],
     [/(^|\/)(reference\/|settings\.)/, 0.6],
+    // These repeat the tasks of the other guides, for fewer readers.
+    [/(^|\/)(integrate\/|operate\/(containers|sites)|admin\/import|use\/clients)/, 0.8],
   ];
-  /** Each group has the manual's word first, and then the words that readers of other products type for it. */
+  /** Each line has the manual's words, and after the colon the words that readers type for them. */
   const SYNONYMS = [
-    "room channel",
-    "user employee colleague",
-    "delete remove erase",
-    "disable deactivate suspend",
-    "mail email",
-    "2FA MFA OTP TOTP",
-    "phone mobile android iphone ios",
-    "photo avatar",
-    "picture image screenshot",
-    "file attachment",
-    "upgrade update",
-    "disk storage",
-    "certificate ssl",
-    "server node",
-  ].map((group) => group.split(" "));
+    "room: channel",
+    "direct: DM PM",
+    "user person account: user employee colleague member",
+    "delete remove: delete remove erase purge",
+    "disable deactivate: deactivate suspend offboard remove",
+    "mail: email",
+    "2FA: MFA OTP TOTP",
+    "SSO: OIDC OAuth OpenID",
+    "phone: mobile android iphone ios",
+    "photo: avatar",
+    "picture file: image screenshot",
+    "file: attachment",
+    "attach: upload",
+    "save: bookmark star",
+    "status: away vacation holiday",
+    "mute: silence",
+    "pause: snooze DND",
+    "shortcuts: hotkeys",
+    "upgrade: update",
+    "install: setup deploy",
+    "disk: storage",
+    "certificate: SSL TLS HTTPS",
+    "server machine: server node host cluster",
+    "size: hardware requirements sizing RAM CPU",
+    "lost dead: down dead died crashed failed outage quorum",
+    "monitoring: health",
+    "compose: docker",
+  ].map((line) => line.split(": ").map((words) => words.split(" ")));
   const SYNONYM_WEIGHT = 0.7;
   /** The factor for a section whose heading has the query as a phrase, so that such a section is found in the internals too. */
   const HEADING_WEIGHT = 3;
@@ -47,10 +62,10 @@
     /** @type {Map<string, {hit: Hit, sum: number, count: number}>} */
     const sections = new Map();
     for (const word of words) {
-      const groups = SYNONYMS.filter((group) => group.slice(1).map(stemOf).includes(stemOf(word)));
+      const others = SYNONYMS.filter(([, typed]) => typed.map(stemOf).includes(stemOf(word))).flatMap(([written]) => written);
       /** @type {Map<string, Hit>} */
       const best = new Map();
-      for (const spelling of [word, ...groups.map((group) => group[0])]) {
+      for (const spelling of [word, ...others]) {
         for (const hit of searchWord.call(this, spelling, options)) {
           hit.score *= spelling === word ? 1 : SYNONYM_WEIGHT;
           if (hit.score > (best.get(hit.ref)?.score ?? 0)) best.set(hit.ref, hit);
