@@ -15,7 +15,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::upgrade::RulesVersion::V0_8;
+use super::upgrade::RulesVersion::{V0_8, V0_9};
 use super::{Change, Decoded, Now, Overview, ReplicatedStorage};
 use crate::domain::Index;
 use crate::domain::content::audit::Act;
@@ -190,7 +190,13 @@ impl ReplicatedStorage {
         let ended = self.jumps.all.advance(step);
         if now.has_rules(V0_8) {
             if self.jumps.under_rules.advance(step).is_some() || now.ms < before_ms {
-                self.marks.end_future_times(now.ms, self.jumps.under_rules.latest_ms(now.ms));
+                let latest_ms = self.jumps.under_rules.latest_ms(now.ms);
+                self.marks.end_future_times(now.ms, latest_ms);
+                if now.has_rules(V0_9) {
+                    // Unless this entry is the correction, that has come during the last wait.
+                    let waited_ms = if now.ms < before_ms { 0 } else { LONG_WAIT_MS + JUMP_MS };
+                    self.people.end_future_times(now.ms.saturating_sub(waited_ms), latest_ms);
+                }
             }
             self.now.held_ms = self.jumps.removal_held_ms(now.ms);
         }

@@ -230,6 +230,20 @@ impl Mailbox {
         self.former.take_if(|_| !now.has_rules(V0_7));
     }
 
+    /// Whether a time that holds back further mails lies after `ms`.
+    pub(super) fn has_time_after(&self, ms: u64) -> bool {
+        let unread_ms = self.owed.get(&Purpose::Unread).map(|letter| &letter.ms);
+        let mut times = self.asked_ms.iter().chain(&self.reset_ms).chain(unread_ms);
+        self.told_ms > ms || times.any(|time| *time > ms)
+    }
+
+    /// Those times become `corrected_ms`, if they lie after `latest_ms`. A collected mail of that time begins anew.
+    pub(super) fn end_future_times(&mut self, corrected_ms: u64, latest_ms: u64) {
+        self.owed.retain(|purpose, letter| *purpose != Purpose::Unread || letter.ms <= latest_ms);
+        let times = self.asked_ms.iter_mut().chain(&mut self.reset_ms).chain([&mut self.told_ms]);
+        times.filter(|ms| **ms > latest_ms).for_each(|ms| *ms = corrected_ms);
+    }
+
     fn owe(&mut self, purpose: Purpose, ms: u64) {
         self.owed.insert(purpose, Letter { purpose, ms, salt: None });
     }

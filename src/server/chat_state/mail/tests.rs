@@ -59,6 +59,20 @@ fn removing_the_address_does_not_lift_the_limit() {
     assert_eq!([ask(DAY_MS - 1), ask(DAY_MS)], [Err(TOO_MANY), Ok(())]);
 }
 
+#[test]
+fn times_of_a_clock_that_was_ahead_hold_no_mail_back() {
+    let ahead = at(400 * DAY_MS);
+    let mut account = with_address(ahead);
+    while account.change_mail(Change::Test, ahead).is_ok() {}
+    account.mailbox().reset_ms = Some(ahead.ms);
+    account.mailbox().owe(Purpose::Unread, ahead.ms);
+    assert!(account.mailbox().has_time_after(DAY_MS));
+    account.mailbox().end_future_times(0, DAY_MS);
+    assert!(!account.mailbox().has_time_after(0));
+    assert!(account.may_reset(&email("old@a"), HOUR_MS));
+    assert_eq!(account.change_mail(Change::Test, at(DAY_MS)), Ok(()));
+}
+
 /// An account with a password, whose address was set and confirmed at `now`.
 fn with_address(now: Now) -> Account {
     let mut account = Account::new(1, Role::Member);

@@ -32,12 +32,11 @@ impl Overview<'_> {
         let is_private =
             |it: &str| partners(it).is_some() || state.rooms.group_members(it).is_some();
         let mut found = BTreeSet::new();
-        for item in state
-            .marks
-            .inbox(user)
-            .iter()
-            .filter(|item| !item.is_read && times.contains(&item.added_ms.unwrap_or(item.ms)))
-        {
+        for item in state.marks.inbox(user).iter().filter(|item| !item.is_read) {
+            let posted_ms = state.corrected_time_of(item.index).unwrap_or(item.ms);
+            if !times.contains(&item.added_ms.unwrap_or(posted_ms)) {
+                continue;
+            }
             let followed = state.marks.followed(user, &item.room_id);
             let is_personal = item.reason == Reason::Mention
                 || item.reason == Reason::Reply && is_private(&item.room_id);
@@ -67,8 +66,11 @@ impl Overview<'_> {
         let seen = followed
             .since
             .min(followed.unread_from.map_or(Index::MAX, |first| first.saturating_sub(1)));
-        let from_ms = Some(times.start);
-        if messages.summary(room_id).is_none_or(|it| it.last <= seen || it.last_ms < from_ms) {
+        let is_told = |index: Index, timestamp: Option<u64>| {
+            self.0.corrected_time_of(index).or(timestamp) < Some(times.start)
+        };
+        let summary = messages.summary(room_id);
+        if summary.is_none_or(|room| room.last <= seen || is_told(room.last, room.last_ms)) {
             return Ok(unread);
         }
         let seen = match followed.unread_from {
@@ -84,7 +86,7 @@ impl Overview<'_> {
             };
             before = found.seq();
             let msg = messages.message(room_id, before)?;
-            let Some(msg) = msg.filter(|it| it.timestamp >= from_ms) else { break };
+            let Some(msg) = msg.filter(|msg| !is_told(before, msg.timestamp)) else { break };
             let details = messages.details(room_id, before)?;
             // What has come with an account from another site looks like an import, and keeps its time.
             let is_news = !details.imported

@@ -38,6 +38,7 @@ pub(crate) mod before_0_6;
 mod before_0_8;
 mod changes;
 pub(crate) mod factor;
+mod future_times;
 pub(crate) mod logins;
 #[cfg(feature = "sites")]
 mod moving;

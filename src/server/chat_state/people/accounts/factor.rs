@@ -20,7 +20,8 @@ use crate::server::chat_state::{Denial, PeopleEditor};
 
 /// This many wrong codes in a row begin a pause. Each further one doubles it.
 const WRONG_MAX: u32 = 5;
-const PAUSES: Backoff = Backoff::new(Duration::from_secs(30), Duration::from_hours(1));
+const PAUSE_MAX: Duration = Duration::from_hours(1);
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(30), PAUSE_MAX);
 
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +67,11 @@ impl Factor {
     /// One whose code of `step` is used.
     pub(crate) fn new(secret: FactorSecret, recovery: BTreeSet<TokenId>, step: u64) -> Self {
         Self { secret, recovery, step, wrong: 0, paused_until_ms: 0 }
+    }
+
+    /// Whether its pause must have begun after the log time `ms`.
+    pub(super) fn has_pause_from_after(&self, ms: u64) -> bool {
+        self.paused_until_ms.saturating_sub(PAUSE_MAX.as_millis() as u64) > ms
     }
 
     /// Uses `code` up at the log time `now_ms`.
@@ -147,6 +153,11 @@ mod tests {
             now_ms = factor.paused_until_ms;
         }
         assert_eq!(pauses, [0, 0, 0, 0, 30, 60, 120, 240, 480, 960, 1920, 3600, 3600]);
+        let began_ms = now_ms - 3_600_000;
+        assert_eq!(
+            [began_ms - 1, began_ms].map(|ms| factor.has_pause_from_after(ms)),
+            [true, false]
+        );
         let codes = [Code::Step(10), Code::Recovery(spare), Code::Recovery(spare), Code::Step(10)];
         assert_eq!(codes.map(|it| factor.take(it, now_ms - 1).is_ok()), [false, true, false, true]);
     }
