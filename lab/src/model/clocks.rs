@@ -2,8 +2,9 @@
 //!
 //! The rules: a message is deleted when it has reached its retention, and a scheduled one is posted when it is due, both by the true
 //! time. After a jump that may take longer. A request for the messages since a time returns each message with that timestamp.
-//! The [trial] of an upgrade ends by the same rules, and a message [repeats].
+//! The [trial] of an upgrade ends by the same rules, a message [repeats], and mails keep to [quiet] days.
 
+mod quiet;
 mod repeats;
 mod trial;
 
@@ -46,6 +47,8 @@ pub(crate) enum Step {
     Repeat(u64),
     /// The days pass until this one, as a time server confirms.
     SynchroniseUntil(u64),
+    /// This weekday is wholly quiet, counted from Monday as 0.
+    QuietDays(usize),
 }
 
 impl Step {
@@ -58,6 +61,7 @@ impl Step {
             "KeepRoom",
             "Repeat",
             "SynchroniseUntil",
+            "QuietDays",
         ];
         TimeStepKind::VARIANTS.iter().map(Into::into).chain(own).collect()
     }
@@ -71,6 +75,7 @@ impl Step {
             Self::KeepRoom(_) => "KeepRoom",
             Self::Repeat(_) => "Repeat",
             Self::SynchroniseUntil(_) => "SynchroniseUntil",
+            Self::QuietDays(_) => "QuietDays",
             Self::Time(step) => TimeStepKind::from(step).into(),
         }
     }
@@ -89,6 +94,9 @@ impl fmt::Display for Step {
             Self::KeepRoom(Some(days)) => write!(f, "{ROOM} is kept for {days} days"),
             Self::Repeat(hour) => write!(f, "ann lets a message repeat at {hour}:00 in Berlin"),
             Self::SynchroniseUntil(day) => write!(f, "day {day} begins, as a time server confirms"),
+            Self::QuietDays(weekday) => {
+                write!(f, "cleo wants quiet mornings, and a quiet day {} of the week", weekday + 1)
+            }
             Self::KeepRoom(None) => write!(f, "{ROOM} is kept for ever"),
         }
     }
@@ -129,7 +137,10 @@ struct Player {
     room_age_ms: Option<u64>,
     /// Whether the upgrade's end was ordered or seen.
     is_finished: bool,
+    /// Whether the order came while a clock was wrong.
+    is_finished_amid_jump: bool,
     repeating: Option<repeats::Repeating>,
+    quiet: Option<quiet::Quiet>,
 }
 
 pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
@@ -139,7 +150,9 @@ pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
         last: 0,
         room_age_ms: Some(RETENTION_MS),
         is_finished: false,
+        is_finished_amid_jump: false,
         repeating: None,
+        quiet: None,
     };
     let mut lines = Vec::new();
     let mut play_all = || -> Checked {
@@ -216,6 +229,7 @@ impl Player {
             Step::FinishUpgrade => return self.finish_upgrade().map(|()| Ending::Allowed),
             Step::KeepRoom(days) => return self.keep_room(days),
             Step::Repeat(hour) => return self.repeat_at(hour),
+            Step::QuietDays(weekday) => return self.set_quiet_days(weekday),
             Step::SynchroniseUntil(day) => {
                 let step = TimeStep::Synchronise(day.saturating_sub(written_ms / DAY_MS));
                 if !self.time().permits(step) {
@@ -233,7 +247,8 @@ impl Player {
 
     /// ann is away meanwhile, and returns with a new session.
     fn change_time(&mut self, step: TimeStep) -> Checked {
-        self.repeating.iter_mut().for_each(|repeating| repeating.allow(step));
+        let is_waiting = self.time().steady_timers().is_none();
+        self.repeating.iter_mut().for_each(|repeating| repeating.allow(step, is_waiting));
         self.clients.hang_up("ann");
         self.clients.sessions.clear();
         self.clients.driver.change_time(step);
@@ -243,7 +258,7 @@ impl Player {
         has_run.then_some(()).ok_or_else(|| Finding::new("no recovery", "no server leads"))?;
         self.clients.pause(REACTION)?;
         self.clients.log_in("ann", 0);
-        Ok(())
+        self.judge_quiet_days()
     }
 
     /// The timestamp of each message that the servers return for `since_ms`.

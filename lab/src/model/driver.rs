@@ -73,7 +73,7 @@ pub(crate) trait Driver {
     /// Checks what no client can see, while the servers agree with `chat`. `stored` has the places that each site has ever needed.
     fn inspect(&mut self, chat: &Chat, stored: &BTreeSet<(Site, Place)>) -> Checked;
 
-    /// The address and the text of each mail since the last call. Only the stage `stranger` sends mail.
+    /// The address and the text of each mail since the last call. Outside the stage `stranger`, mail is sent only after the first call.
     fn take_mails(&mut self) -> Vec<(String, String)> {
         Vec::new()
     }

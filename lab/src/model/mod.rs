@@ -20,6 +20,7 @@ mod generate;
 mod judge;
 mod known;
 mod look;
+mod mails;
 mod play;
 mod report;
 mod requests;

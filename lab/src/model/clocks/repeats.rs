@@ -15,9 +15,9 @@ use crate::model::session::each;
 use crate::sim::time::{DAY_MS, MINUTE_MS, TimeStep, WALL_START_MS};
 
 const TEXT: &str = "each day";
-const HOUR_MS: u64 = 60 * MINUTE_MS;
+pub(super) const HOUR_MS: u64 = 60 * MINUTE_MS;
 /// From 31 March to 26 October, in days after the start.
-const SUMMER: std::ops::Range<u64> = 90..300;
+pub(super) const SUMMER: std::ops::Range<u64> = 90..300;
 
 /// What the model knows of the repeating message. Times are true times.
 #[derive(Debug, Default)]
@@ -39,21 +39,25 @@ impl Repeating {
         Some(on(ms / DAY_MS)).filter(|at| *at > ms).unwrap_or_else(|| on(ms / DAY_MS + 1))
     }
 
-    /// Each step may cost one message, and running time one for each of its days.
-    pub(super) fn allow(&mut self, step: TimeStep) {
-        let days = if let TimeStep::Run(minutes) = step { minutes * MINUTE_MS / DAY_MS } else { 0 };
-        self.most = self.seen.len() + 1 + usize::try_from(days).unwrap_or_default();
+    /// Each step may cost one message, and running time one for each of its days. Running also ends the wait of an earlier jump's message.
+    pub(super) fn allow(&mut self, step: TimeStep, is_waiting: bool) {
+        let further = match step {
+            TimeStep::Run(minutes) => minutes * MINUTE_MS / DAY_MS + u64::from(is_waiting),
+            _ => 0,
+        };
+        self.most = self.seen.len() + 1 + usize::try_from(further).unwrap_or_default();
     }
 }
 
-/// Lets half of the histories have the message, and go on through both changes of the clocks.
+/// Lets half of the histories have the message and quiet days, and go on through both changes of the clocks.
 pub(super) fn add_steps(steps: &mut Vec<Step>, rng: &mut Rng) {
     if rng.bool() {
         let (at, repeat) = (rng.usize(..=steps.len() / 2), Step::Repeat(rng.u64(4..24)));
-        steps.splice(at..at, [repeat, Step::FinishUpgrade, repeat]);
+        let quiet = Step::QuietDays(rng.usize(..7));
+        steps.splice(at..at, [repeat, Step::FinishUpgrade, repeat, quiet]);
         for day in [SUMMER.start, SUMMER.end] {
             let pass = Step::Time(TimeStep::Synchronise(1));
-            steps.extend([Step::SynchroniseUntil(day - 2), pass, pass]);
+            steps.extend([Step::SynchroniseUntil(day - 2), quiet, pass, pass, pass]);
         }
     }
 }

@@ -45,6 +45,7 @@ impl Player {
     }
 
     pub(super) fn finish_upgrade(&mut self) -> Checked {
+        self.is_finished_amid_jump |= !self.is_finished && self.time().has_wrong_clock();
         self.is_finished = true;
         self.clients.finish_upgrade(0)
     }

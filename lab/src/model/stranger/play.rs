@@ -7,6 +7,7 @@ use super::{Phase, Step, Theft, Trick};
 use crate::model::chat::{Number, Role};
 use crate::model::clients::{ANSWER_LIMIT, Clients};
 use crate::model::driver::{Checked, Driver, Finding, Ms};
+use crate::model::mails::{link_in, mail_settings};
 use crate::model::play::{Ending, Run};
 use crate::model::requests::with_role;
 use crate::model::screen::read_chat;
@@ -77,19 +78,10 @@ fn id_of(token: &str) -> Value {
     json!(Token::parse(token).map(|token| token.id()))
 }
 
-/// The kind of the link in `mail`, its user name and its secret.
-fn link_in(mail: &str) -> Option<(&str, &str, &str)> {
-    let link = mail.split_whitespace().find(|word| word.contains(":rt-"))?.split_once('#')?.1;
-    let (rest, secret) = link.rsplit_once(':')?;
-    let (kind, name) = rest.rsplit_once([':', '='])?;
-    Some((kind, name, secret))
-}
-
 impl Player {
     fn found(&mut self) -> Checked {
         self.clients.await_recovery()?;
-        let values = json!({"smtp-server": "smtp://127.0.0.1:25", "mail-from": "chat@example.org", "chat-url": "https://chat.example.org/"});
-        self.clients.order(0, "SETTINGS", json!({"values": values}))?;
+        self.clients.order(0, "SETTINGS", mail_settings())?;
         self.clients.add_account("bob", Role::Member, 0)
     }
 

@@ -233,7 +233,7 @@ impl Driver for Simulation {
     }
 
     fn take_mails(&mut self) -> Vec<(String, String)> {
-        self.workers.iter_mut().flat_map(|workers| workers.mails.drain(..)).collect()
+        std::mem::take(&mut self.workers.get_or_insert_default().mails)
     }
 
     fn change_time(&mut self, step: TimeStep) {
