@@ -96,7 +96,9 @@ impl TimeStep {
                     [Leader, LeaderWhileOneIsDown, All, AllAcrossRestart][rng.usize(..4)];
                 let day = DAY_MINUTES.cast_signed();
                 let minutes = [40, 300, 5 * day, 365 * day, 3650 * day][rng.usize(..5)];
-                steps.push(Self::Jump(affected, if rng.bool() { minutes } else { -minutes }));
+                // Leaps skip no monotonic time. So short runs must not bring a slow clock back to its old reading, which would confirm it.
+                let minutes = if rng.bool() { minutes } else { -minutes.max(120) };
+                steps.push(Self::Jump(affected, minutes));
                 match rng.u8(..4) {
                     0 => steps.push(Self::Restart),
                     1 => steps.push(run(rng)),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::repeats::{HOUR_MS, SUMMER};
 use super::{Player, REACTION};
@@ -53,7 +53,7 @@ impl Player {
         ends[weekday % 7] = DAY_MS / MINUTE_MS;
         let week = json!({"days": ends.map(|end| [0, end]), "zone": "Europe/Berlin"});
         self.clients.give_token(READER, 0)?;
-        self.ask_as_reader(&frame("PROFILE", "", json!({"quiet_week": week})))?;
+        self.ask_as_reader("PROFILE", json!({"quiet_week": week}))?;
         self.quiet.get_or_insert_default().ends = ends;
         Ok(Ending::Allowed)
     }
@@ -65,24 +65,34 @@ impl Player {
         self.clients.add_account(READER, Role::Member, 0)?;
         let invitation = json!({"kind": "invite", "name": READER, "email": "cleo@example.org"});
         self.clients.order(0, "MAIL", invitation)?;
-        let mut secret = None;
-        self.clients.wait(ANSWER_LIMIT, |clients| {
-            let mails = clients.driver.take_mails();
-            secret = mails.iter().find_map(|(_, mail)| Some(link_in(mail)?.2.to_owned()));
-            secret.is_some()
-        })?;
-        let secret = secret.ok_or_else(|| Finding::new("no mail", "the invitation"))?;
-        let login = json!({"password": secret, "new_password": "the password of cleo"});
-        self.clients.log_in_with(READER, READER, login);
-        self.clients.insist(READER, &frame("ACCOUNT", "", json!({"kind": "own"}))).map(drop)
+        // A repeated order replaces the link, and a repeated login finds its link used.
+        let end = self.clients.driver.now() + ANSWER_LIMIT;
+        while self.clients.driver.now() < end {
+            self.clients.pause(REACTION / 5)?;
+            for (_, mail) in self.clients.driver.take_mails() {
+                let secret = link_in(&mail).map(|(_, _, secret)| secret);
+                let login = json!({"password": secret, "new_password": "the password of cleo"});
+                self.clients.log_in_with(READER, READER, login);
+                self.clients.insist(READER, &frame("ACCOUNT", "", json!({"kind": "own"})))?;
+                self.clients.give_token(READER, 0)?;
+                let shown = self.ask_as_reader("MAIL", json!({"kind": "show"}))?;
+                if shown["own"]["confirmed"] == true {
+                    return Ok(());
+                }
+            }
+        }
+        Err(Finding::new("no mail", "no link of an invitation confirms the address"))
     }
 
     /// cleo leaves afterwards, so she reads nothing.
-    fn ask_as_reader(&mut self, request: &serde_json::Value) -> Checked {
-        let answer = self.clients.insist(READER, request)?;
+    fn ask_as_reader(&mut self, kind: &str, content: Value) -> Checked<Value> {
+        let answer = self.clients.insist(READER, &frame(kind, "", content))?;
         self.clients.hang_up(READER);
         self.clients.sessions.remove(READER);
-        answer.error().map_or(Ok(()), |error| Err(Finding::new("refused", error)))
+        answer.error().map_or_else(
+            || Ok(answer.frame["content"].clone()),
+            |error| Err(Finding::new("refused", error)),
+        )
     }
 
     /// Returns whether a mail has come since the last call.
