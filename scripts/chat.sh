@@ -106,7 +106,7 @@ has_begun=yes
 echo
 print_way_in
 printf '\nThree servers run, with their data and logs in %s. ctrl-c stops them.\n' "$data"
-echo "Run the manual's commands like this: $program user list --connect $address1"
+echo "Run commands that ask the servers like this: $program user list --connect $address1"
 print_leader
 
 # A server that has ended has a countdown in seconds, in pause1 and so on. It is negative while that server starts.

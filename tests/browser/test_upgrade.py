@@ -15,9 +15,10 @@ COUNT_FETCHES = """const text = Response.prototype.text;
 
 def calendar_offers(page):
     """Whether the dialogs offer a repetition, and quiet hours by weekday."""
-    page.type("#field", "/remind" + ENTER)
-    page.wait_for("[name=timer] [name=at]")
+    page.type("#field", "/remind every Monday at 9 to report" + ENTER)
+    page.wait_for("[name=timer]")
     repeats = page.shows("[name=timer] [name=period]")
+    assert repeats != ("comes only once" in page.texts("[name=timer]")[0])
     page.js("document.querySelector('dialog[open]').close()")
     page.own_menu("#show-quiet")
     page.wait_for("[name=days]")
@@ -160,5 +161,6 @@ class Trial(Case):
         self.assertTrue(ben.ask("HOME")["content"]["has_rules_0_9"])
         member.until("the open page offers what needs the new rules", lambda: calendar_offers(member) == (True, True))
         self.assertEqual([newest_record()[field] for field in ("by", "keys", "values")], ["ada", ["finished_upgrade"], {"version": "0.9"}])
+        german.wait_for("#admin:not(:has(form[name=upgrade])) form[name=team]")
         german.click("#admin nav [name=audit]")
         german.wait_for(".audit li", "das Upgrade auf 0.9 abgeschlossen")

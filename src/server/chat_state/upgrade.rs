@@ -41,10 +41,11 @@ pub(crate) const TRIAL_OVER_ID: &str = "trial-over";
 /// The rules of this program's own version.
 pub(crate) const NEWEST: RulesVersion = V0_9;
 /// What a chat lacks until the [`NEWEST`] rules are in force, for operators and admins.
-pub(crate) const HELD_BACK: [&str; 5] = [
+pub(crate) const HELD_BACK: [&str; 6] = [
     sentence!("rooms that keep their messages longer than the chat"),
     sentence!("read markers that stay exact after a clock is corrected"),
-    sentence!("previews of links that follow their message"),
+    sentence!("previews of links that are added after sending"),
+    sentence!("the setting previews-except"),
     sentence!("repeating reminders and messages"),
     sentence!("quiet hours that differ by weekday"),
 ];

@@ -9,10 +9,10 @@ import { say } from "../shell/notice.js";
 import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
 import { t, tc } from "../text/language.js";
-import { MORNING_HOUR } from "../text/reminders.js";
+import { MORNING_HOUR, reminderIn } from "../text/reminders.js";
 import { localTime, shortTime } from "../text/times.js";
 import { offer } from "../widgets/calendar_fields.js";
-import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
+import { Sheet, choice, form, hint, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { suggest } from "../widgets/suggestions.js";
 import { AUTHOR, FORWARDED, asReminder, asTyped, isCommand, textOnly } from "./commands.js";
@@ -79,7 +79,7 @@ function timeFields(at, usual) {
  * @param {Timer} timer
  * @returns {{fields: HTMLElement[], chosen: () => Promise<{at: number, repeat?: object}>}}
  */
-function scheduleFields({ at, room_id: room, repeat }) {
+function scheduleFields({ at, room_id: room, repeat, text = "" }) {
   const single = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const periods = { "": tc("repetition", "Never"), weekly: t("On chosen weekdays"), monthly: t("Every month") };
   const period = choice("period", periods, repeat ? (repeat.weekdays ? "weekly" : "monthly") : "");
@@ -102,7 +102,9 @@ function scheduleFields({ at, room_id: room, repeat }) {
     const isSame = Object.entries(next.repeat).every(([field, value]) => String(value) === String(Object(repeat)[field]));
     return { at: isSame && at && at > chatNow() ? at : next.times[0], repeat: next.repeat };
   };
-  return { fields: home.hasRules0_9 ? [labelled(t("Repeat"), period), ...single.fields, place] : single.fields, chosen };
+  if (home.hasRules0_9) return { fields: [labelled(t("Repeat"), period), ...single.fields, place], chosen };
+  const asksToRepeat = !room && reminderIn(text, chatNow(), true).repeat;
+  return { fields: asksToRepeat ? [...single.fields, hint(t("This reminder comes only once. Reminders can repeat after an admin has finished the upgrade."))] : single.fields, chosen };
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */

@@ -2,6 +2,7 @@
 
 import { chatNow } from "../session/chat_time.js";
 import { keepForAll, keepForUser, ofAll, ofUser } from "./memory.js";
+import { publish } from "./news.js";
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
 import { t } from "../text/language.js";
@@ -76,6 +77,7 @@ async function load() {
   // The servers report the end of another person's status, but not that of the user's own.
   if (card.status_until) home.refresher.soon(Math.min(Math.max(card.status_until - chatNow(), 1000), WAIT_MS_MAX));
   if (home.version === 0) home.onFirstAnswer?.(answer);
+  if (answer.has_rules_0_9 && !home.hasRules0_9) publish("upgraded", { version: "0.9" });
   Object.assign(home, { hasRules0_9: answer.has_rules_0_9 === true, hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
