@@ -31,6 +31,8 @@ pub(crate) const SHORT_WAIT_MS: u64 = 10 * 60 * 1000;
 /// The same for deleting by age.
 pub(crate) const LONG_WAIT_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// How long ago a clock is taken to have been corrected, if only the end of a wait shows that. The servers may have been off meanwhile.
+const CORRECTION_AGE_MS: u64 = 7 * LONG_WAIT_MS;
 /// The most jumps in a list. A further one is merged with the last.
 const JUMPS_MAX: usize = 100;
 /// The most clocks that a merged jump remembers.
@@ -193,8 +195,7 @@ impl ReplicatedStorage {
                 let latest_ms = self.jumps.under_rules.latest_ms(now.ms);
                 self.marks.end_future_times(now.ms, latest_ms);
                 if now.has_rules(V0_9) {
-                    // Unless this entry is the correction, that has come during the last wait.
-                    let waited_ms = if now.ms < before_ms { 0 } else { LONG_WAIT_MS + JUMP_MS };
+                    let waited_ms = if now.ms < before_ms { 0 } else { CORRECTION_AGE_MS };
                     self.people.end_future_times(now.ms.saturating_sub(waited_ms), latest_ms);
                 }
             }
