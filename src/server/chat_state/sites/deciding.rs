@@ -5,13 +5,13 @@ use super::directory::{Class, Subject, Value};
 use super::standing::Standing;
 use super::views::Router;
 use super::withdrawal::Withdrawal;
-use crate::domain::content::{AccountContent, Entrance, Role};
+use crate::domain::content::{AccountContent, Entrance, Invite, Role};
 use crate::domain::ids::partners;
 use crate::domain::raft_content::Erase;
 use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Kind, Message};
 use crate::server::chat_state::people::accounts::AccountEntry;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6, V0_8};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6, V0_8, V0_9};
 use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
 
 use super::routing::{ELSEWHERE, Route, is_talk, leaves};
@@ -82,8 +82,20 @@ impl ReplicatedStorage {
         }
     }
 
+    /// Whether an invitation has reached its room's home, but needs the invited person's site by now, as after its sender's demotion.
+    fn has_missed_its_route(&self, subject: &Subject, entry: &Decoded) -> bool {
+        let Change::Invite(Invite { user, remove: false }) = entry.change() else { return false };
+        self.now.has_rules(V0_9)
+            && subject.class == Class::Room
+            && self.sites.is_elsewhere(user)
+            && matches!(Router(self).route_of(entry), Route::Home(home) if home != *subject)
+    }
+
     /// Carries out `entry` as the home of `subject`.
     pub(super) fn decide(&mut self, subject: &Subject, entry: &Decoded, before_ms: u64) -> Effect {
+        if self.has_missed_its_route(subject, entry) {
+            return Effect::Refused(Denial::Overtaken);
+        }
         let (accounts, is_new) = (
             self.people.accounts().len(),
             self.sites.directory.value(subject) == Some(&Value::Granted),
