@@ -54,7 +54,7 @@ RELEASE_SUITES = test-api bots-test operation-test
 release-suites-test: build ## run the previous release's own tests, unchanged, against this program (the tools of bots-test and operation-test)
 	rm -rf 'target/suites/$(RELEASE)' && mkdir -p 'target/suites/$(RELEASE)' && git archive '$(RELEASE)' | tar -x -C 'target/suites/$(RELEASE)'
 	$(MAKE) --keep-going -C 'target/suites/$(RELEASE)' $(RELEASE_SUITES) BUILD=true PROGRAM="$$(realpath "$(PROGRAM)")" \
-	  UNITTEST='python3 -B "$(CURDIR)/tests/replay/release_suite.py"'
+	  $(foreach runner,UNITTEST PYTHON,$(runner)='python3 -B "$(CURDIR)/tests/replay/release_suite.py"')
 
 record-release: target/releases/$(RELEASE)/roundtable ## record the answers of the commit RELEASE, for replay-test
 	PROGRAM='$(CURDIR)/$<' $(PYTHON) tests.replay --record

@@ -1,6 +1,6 @@
-"""Runs a folder of a release's own tests, and fails unless exactly the tests in expected.toml fail.
+"""Runs a folder or a file of a release's own tests, and fails unless exactly the tests in expected.toml fail.
 
-usage: python3 release_suite.py tests/api
+usage: python3 release_suite.py [IGNORED ...] tests/api
 
 The working directory is the release's source, and PROGRAM is the program under test. Start this file by its path, because
 the package `tests` must be that of the release.
@@ -19,18 +19,20 @@ def name_of(test, folder):
     return f"{folder}/{test.id()}"
 
 
-def main(folder):
+def main(path):
+    folder, module = (str(Path(path).parent), Path(path).stem) if path.endswith(".py") else (path, "")
     release = tomllib.loads(Path("Cargo.toml").read_text())["package"]["version"]
     sys.path[0] = str(Path.cwd())
-    result = unittest.TextTestRunner(verbosity=2).run(unittest.defaultTestLoader.discover(folder))
+    result = unittest.TextTestRunner(verbosity=2).run(unittest.defaultTestLoader.discover(folder, f"{module or 'test*'}.py"))
     failed = {name_of(test, folder): "  fails; see above" for test, _ in result.failures + result.errors}
     skipped = {name_of(test, folder) for test, _ in result.skipped}
-    assert result.testsRun > len(skipped), f"no test of {folder} has run"
-    excused = {name for name in expected.listed(release, "tests") if name.startswith(f"{folder}/")} - skipped
+    # A file may have only tests that need another target.
+    assert result.testsRun > len(skipped) or module, f"no test of {folder} has run"
+    excused = {name for name in expected.listed(release, "tests") if name.startswith(f"{folder}/{module}." if module else f"{folder}/")} - skipped
     complaints = expected.complaints(failed, excused)
-    print(*complaints, f"{folder} of {release}: {result.testsRun} tests, {len(skipped)} skipped, {len(complaints)} unexpected results", sep="\n")
+    print(*complaints, f"{path} of {release}: {result.testsRun} tests, {len(skipped)} skipped, {len(complaints)} unexpected results", sep="\n")
     return bool(complaints)
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(sys.argv[-1]))
