@@ -75,12 +75,9 @@ class Host:
         until("it has joined", lambda: "The setup is complete." in self.run("docker compose logs chat"), PATIENCE)
         self.run(re.search(r"`(docker [^`]* rm -r .*?)`", PAGE)[1])
 
-    def take_over_kept_backups(self):
-        def advice():
-            return re.search(r"backups take-over \w+", self.operate("explain"))
-
-        self.operate(until("explain has the remedy", advice, PATIENCE)[0])
-        until("the kept backups belong to this chat", lambda: not advice(), PATIENCE)
+    def await_take_over_of_kept_backups(self):
+        until("the kept backups belong to this chat", lambda: "taken over by" in self.operate("backups list /backups"), PATIENCE)
+        until("explain has no remedy for them", lambda: "backups take-over" not in self.operate("explain"), PATIENCE)
 
     def operate(self, words, check=True):
         return self.run(f"docker compose exec chat roundtable {words}", check)
@@ -174,7 +171,7 @@ class Team(Case):
         hosts[1].run("docker compose up --detach")
         hosts[1].join_despite_data()
         self.assertEqual(hosts[1].texts(), [*said, "latest"])
-        hosts[1].take_over_kept_backups()
+        hosts[1].await_take_over_of_kept_backups()
 
         hosts[1].close()
         survivor.close()
