@@ -62,10 +62,10 @@ stage-inputs:
 test-long: build-tests textbook-raft-sim ## run further seeds of tests that CI runs with a few, before a release
 	SEEDS=20 $(TEST) --test simulation keeps_its_promises
 
-# The stages with real servers and browsers.
-RACES = process-test model-torture-test test-api test-browser team-test operation-test sites-test login-test push-test mail-test bots-test acme-test
+# The stages with real servers and browsers. The long ones come first.
+RACES = test-browser model-torture-test operation-test sites-test process-test test-api team-test login-test push-test mail-test bots-test acme-test
 races: build-tests ## repeat the stages RACES beside a busy processor, ROUNDS=5 times, and count each test's failures
-	@scripts/races.sh '$(or $(ROUNDS),5)' '$(RACES)' $(SHARED_BUILD)
+	@scripts/races.sh '$(or $(ROUNDS),5)' '$(STAGES_AT_ONCE)' '$(RACES)' $(SHARED_BUILD)
 
 build-tests:
 	@$(TEST) --no-run
