@@ -363,9 +363,14 @@ impl TerminalClient {
     fn manage(&self, words: &str) -> Result<(), String> {
         let order = user::typed(words)?;
         if let AccountContent::Add { name, .. } = &order.request
-            && self.home().is_ok_and(|home| home.groups.contains_key(name.as_str()))
+            && let Ok(home) = self.home()
         {
-            say!("* {}", user::naming::hides_group(name));
+            if home.groups.contains_key(name.as_str()) {
+                say!("* {}", user::naming::hides_group(name));
+            }
+            if self.was_removed(name) {
+                say!("* {}", user::naming::follows_removed(name));
+            }
         }
         order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
         if order.is_restricted {

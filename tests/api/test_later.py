@@ -181,6 +181,9 @@ class Later(unittest.TestCase):
             enter(f"{command} #1 /Msg bob secret", "a command cannot be")
         enter("/groups set desk bob", "@desk: bob")
         enter("/user add desk", "a group is called desk")
+        self.cluster.operate("user", "add", "carl", "--invite")
+        self.cluster.operate("user", "remove", "carl")
+        enter("/user add carl", "a removed account was called carl")
         enter('/groups set support "Bob", @ann', "@support: ann, bob")
         enter("/later 2090-03-29 draft", "2090-03-29 09:00 UTC (to lobby: draft)")
         [timer] = self.ann.ask(self.server, "GET", "me/timers")[1]["timers"]

@@ -33,7 +33,7 @@ pub(in crate::cli) fn hides_group(name: &Name) -> String {
 }
 
 /// The warning for an account that has the name of a removed one.
-pub(super) fn follows_removed(name: &Name) -> String {
+pub(in crate::cli) fn follows_removed(name: &Name) -> String {
     format!(
         "a removed account was called {name}; its remaining messages, reactions and votes look like those of the new account"
     )
