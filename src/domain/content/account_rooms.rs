@@ -179,6 +179,9 @@ pub struct InboxItem {
     /// The time of the edit that has added the mention. Only in the state, under the rules of 0.7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) added_ms: Option<u64>,
+    /// The index of that edit, which tells whether its clock was wrong. Only in the state, under the rules of 0.9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) added_index: Option<Index>,
     /// If it is a reply: the index of the root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<Index>,

@@ -34,7 +34,8 @@ impl Overview<'_> {
         let mut found = BTreeSet::new();
         for item in state.marks.inbox(user).iter().filter(|item| !item.is_read) {
             let posted_ms = state.corrected_time_of(item.index).unwrap_or(item.ms);
-            if !times.contains(&item.added_ms.unwrap_or(posted_ms)) {
+            let corrected_ms = item.added_index.and_then(|edit| state.corrected_time_of(edit));
+            if !times.contains(&corrected_ms.or(item.added_ms).unwrap_or(posted_ms)) {
                 continue;
             }
             let followed = state.marks.followed(user, &item.room_id);

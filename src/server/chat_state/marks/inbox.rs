@@ -17,7 +17,7 @@ use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7, V0_9};
 use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
@@ -61,7 +61,8 @@ impl Marks {
         let inbox = &mut self.change(user).inbox;
         match inbox.binary_search_by_key(&item.index, |known| known.index) {
             Ok(at) if item.reason == Reason::Mention && inbox[at].reason != Reason::Mention => {
-                (inbox[at].reason, inbox[at].added_ms) = (Reason::Mention, item.added_ms);
+                inbox[at].reason = Reason::Mention;
+                (inbox[at].added_ms, inbox[at].added_index) = (item.added_ms, item.added_index);
             }
             Ok(_) => {}
             Err(at) => inbox.insert(at, item.clone()),
@@ -187,12 +188,14 @@ impl MarkEditor<'_> {
             }
         }
         let added_ms = self.now.has_rules(V0_7).then_some(self.now.ms);
+        let added_index = self.now.has_rules(V0_9).then_some(self.now.index);
         for user in users {
             let marker = self.marks.read_marker(&user, &edited.room_id);
             let is_read = thread.is_none() && marker.is_some_and(|read| read.covers(index, ms));
+            let item = self.item_of(edited, thread);
             self.add_to_inbox(
                 &user,
-                &InboxItem { index, ms, added_ms, is_read, ..self.item_of(edited, thread) },
+                &InboxItem { index, ms, added_ms, added_index, is_read, ..item },
             );
         }
     }
@@ -206,6 +209,7 @@ impl MarkEditor<'_> {
             by: entry.sender_id.clone(),
             ms: self.now.ms,
             added_ms: None,
+            added_index: None,
             thread,
             is_read: false,
             message: None,

@@ -142,6 +142,7 @@ impl Mark {
                 thread: optional(it.thread)?,
                 // A server of version 0.6 at the next site would drop it.
                 added_ms: None,
+                added_index: None,
                 ..it
             }),
         })

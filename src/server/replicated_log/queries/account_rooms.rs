@@ -106,7 +106,12 @@ fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Re
             let found = storage.messages.message(&item.room_id, item.index)?;
             let message = found.map(|said| Box::new(as_shown(&said)));
             bytes += message.as_ref().map_or(0, |said| said.content.text().len());
-            page.items.push(InboxItem { message, added_ms: None, ..(*item).clone() });
+            page.items.push(InboxItem {
+                message,
+                added_ms: None,
+                added_index: None,
+                ..(*item).clone()
+            });
         }
     }
     let has_more = has_more || page.items.len() < items.len();

@@ -1,6 +1,7 @@
 //! The trial of an upgrade, and what the rules of version 0.9 bring. These clusters begin with earlier rules, like an upgraded chat.
 
 use super::*;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::End as OldestEnd;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_9;
@@ -184,4 +185,27 @@ fn a_new_timer_passes_an_earlier_one_that_waits_after_a_jump() {
     assert_eq!(chat.texts(), ["old", "new"]);
     chat.run(14 * MINUTE_MS);
     assert_eq!(chat.texts(), ["old", "new", "earlier"]);
+}
+
+#[test]
+fn a_mention_that_an_edit_adds_under_a_wrong_clock_is_mailed_as_of_the_correction() {
+    for wrong_ms in [TODAY_MS - YEAR_MS, TODAY_MS + YEAR_MS] {
+        let mut chat = Chat::on_trial(&["n1"]);
+        chat.finish();
+        chat.cluster.account("n1", "bob", "sesame");
+        chat.say("lunch?");
+        let index = chat.ask("HISTORY", json!({"last": 1}))["messages"][0]["seq"].clone();
+        chat.restart_at(wrong_ms);
+        chat.ask("EDIT", json!({"index": index, "text": "@bob lunch?"}));
+        chat.restart_at(TODAY_MS + DAY_MS);
+        let count_before = |until_ms| {
+            let unread = || Overview(chat.state()).unread_for_mail("bob", until_ms);
+            chat.state().messages.cache().patiently(unread).unwrap().len()
+        };
+        assert_eq!(
+            [TODAY_MS + DAY_MS, TODAY_MS + 2 * DAY_MS].map(count_before),
+            [0, 1],
+            "{wrong_ms}"
+        );
+    }
 }
