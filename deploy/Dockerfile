@@ -6,7 +6,7 @@
 
 ARG BASE_IMAGE=debian:bookworm-slim
 # The version that rust-toolchain.toml names.
-ARG RUST_IMAGE=rust:1.95.0-slim-bookworm
+ARG RUST_IMAGE=rust:1.100.1-slim-bookworm
 
 # ---- compiles the program
 FROM ${RUST_IMAGE} AS builder

@@ -68,9 +68,10 @@ experiment: ## run the code of LAB on threads; OPTIONS= is the number that its t
 
 ##@ For teachers
 
+# WASM_RUSTC may be older than rust-toolchain.toml: the one of .ci/tools is, because conda-forge has no later one.
 playground: ### write one page that runs the small programs in a browser
 	@$(HAS_WASM)
-	@RUSTC='$(WASM_RUSTC)' cargo rustc --quiet --locked --package playground --lib --crate-type cdylib --target $(WASM) \
+	@RUSTC='$(WASM_RUSTC)' cargo rustc --quiet --locked --ignore-rust-version --package playground --lib --crate-type cdylib --target $(WASM) \
 	  --target-dir '$(BUILT)/wasm' --release --config 'profile.release.opt-level="s"' -- -C strip=symbols
 	@cargo run --quiet --locked --package playground -- page '$(BUILT)/wasm/$(WASM)/release/playground.wasm' $(call quote,$(PAGE)) \
 	  $(if $(filter 0,$(CODE)),--without-code)

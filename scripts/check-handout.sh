@@ -18,7 +18,7 @@ compiled=$root/target/course/build/debug
 if [ -d "$compiled" ] && [ ! -d "$CARGO_TARGET_DIR" ]; then
     for copy in "$CARGO_TARGET_DIR/debug" "$CARGO_TARGET_DIR/course/build/debug"; do
         mkdir -p "$copy"
-        cp -Rp "$compiled/.fingerprint" "$compiled/build" "$compiled/deps" "$copy"
+        cp -Rp "$compiled/build" "$copy"
     done
 fi
 cd "$folder/handout"

@@ -7,7 +7,7 @@ set -u
 
 # Rustdoc's programs take no arguments.
 case ${TEST_TIMES:+$1} in
-*/deps/* | */examples/*) ;;
+*/build/*/out/*) ;;
 *) exec "$@" ;;
 esac
 

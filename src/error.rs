@@ -25,7 +25,7 @@ pub enum StartError {
         source: io::Error,
     },
     /// The data folder or a file in it cannot be used.
-    #[error("{}: {problem}{}", path.display(), source.as_ref().map(|e| format!(": {e}")).unwrap_or_default())]
+    #[error("{}: {problem}{}", path.display(), source.as_ref().map_or_default(|e| format!(": {e}")))]
     Data {
         /// The path of the file or folder.
         path: PathBuf,

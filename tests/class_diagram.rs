@@ -1,8 +1,6 @@
 //! Checks that every class, field, method and relation of the class diagram exists under its name. A missing one breaks the compilation, or
 //! is missing from the tables in `docs/internals/class-diagram.md`. Private items are in `src/server/tests/class_diagram.rs`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::BTreeMap;
 use std::net::TcpStream;
 use std::ops::ControlFlow;

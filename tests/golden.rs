@@ -4,8 +4,6 @@
 //! `UPDATE_GOLDENFILES=1 cargo test --test golden` rewrites the scripts. Read the difference, and commit it only if you can explain each
 //! line.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 #[path = "golden/election.rs"]
 mod election;
 #[path = "golden/failure_detector.rs"]

@@ -1,7 +1,5 @@
 //! Checks the structure of the code: the direction of imports, the one appender and the one decoder of entries, and the public items.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};

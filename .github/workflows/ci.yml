@@ -35,7 +35,7 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.list) }}
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Some tests make network namespaces, and their servers need a process that reaps them.
       options: --privileged --init
     env:
@@ -51,7 +51,7 @@ jobs:
   lint:
     runs-on: ubuntu-latest
     timeout-minutes: 45
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/tools

@@ -45,7 +45,7 @@ jobs:
       - uses: actions/checkout@v6
       - name: Build on the oldest supported Debian
         run: |
-          docker run --rm --volume "$PWD:/source" --workdir /source rust:1.95-bookworm sh -c 'cargo install --locked cargo-deb@3.8.0 && make package'
+          docker run --rm --volume "$PWD:/source" --workdir /source rust:1.100-bookworm sh -c 'cargo install --locked cargo-deb@3.8.0 && make package'
           mkdir release
           cp target/package/roundtable[-_]* release/
       - name: Start the package's program
@@ -72,7 +72,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v6

@@ -44,7 +44,7 @@ pub(crate) fn check<'a>(root: &Path, labs: impl Iterator<Item = &'a Lab>) -> Res
             if let Some(run) = replay_if_named(&report, wrong) {
                 report = bench.grade(lab, &solution, Some((&wrong.stage, run)))?;
             }
-            let rule = wrong.rule.map(|rule| format!(" (rule {rule})")).unwrap_or_default();
+            let rule = wrong.rule.map_or_default(|rule| format!(" (rule {rule})"));
             expect(
                 &(wrong.name.clone() + &rule),
                 &report,

@@ -56,7 +56,7 @@ pub(super) fn warnings(
         }
         let distances = known.iter().map(|it| (strsim::osa_distance(it, &capitals), it));
         let nearest = distances.min().filter(|(distance, _)| *distance <= rest.len().div_ceil(5));
-        let hint = nearest.map(|(_, it)| format!("; did you mean {it}?")).unwrap_or_default();
+        let hint = nearest.map_or_default(|(_, it)| format!("; did you mean {it}?"));
         Some(format!("the variable {name} is unknown and has no effect{hint}"))
     };
     variables.filter_map(warning).collect()

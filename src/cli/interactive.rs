@@ -241,7 +241,7 @@ impl TerminalClient {
             ("me", _) => self.send(&ChatText::action_of(argument), &here()?)?,
             ("topic", "") => {
                 here()?;
-                let topic = self.window.lock().topic().map(String::from).unwrap_or_default();
+                let topic = self.window.lock().topic().map_or_default(String::from);
                 let hint = "there is no topic here; set one with /topic TEXT";
                 say!("* {}", if topic.is_empty() { hint.into() } else { plain(&topic) });
             }

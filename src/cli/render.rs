@@ -110,8 +110,8 @@ pub(super) fn message_line(
     style: Style,
 ) -> String {
     let Delivery { text, history, .. } = delivery;
-    let time = delivery.timestamp.map(|ms| format!("{} ", clock(&local(ms)))).unwrap_or_default();
-    let time = time + &number.map(|number| format!("#{number} ")).unwrap_or_default();
+    let time = delivery.timestamp.map_or_default(|ms| format!("{} ", clock(&local(ms))));
+    let time = time + &number.map_or_default(|number| format!("#{number} "));
     let (does, text) = told(text);
     let (mark, colon) = if does.is_some() { ("* ", "") } else { ("", ":") };
     let text = |around| formatted(does.as_deref().unwrap_or(text), style, around);

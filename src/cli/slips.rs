@@ -23,7 +23,7 @@ pub(super) fn with_tip(
 ) -> clap::Error {
     let named = words.iter().skip(1).filter(|word| *word != "help");
     let typed = error.get(ContextKind::InvalidSubcommand).or(error.get(ContextKind::InvalidArg));
-    let typed = typed.map(ToString::to_string).unwrap_or_default();
+    let typed = typed.map_or_default(ToString::to_string);
     let command = named
         .take_while(|word| *word != typed.as_str())
         .fold(program, |command, word| command.find_subcommand(word).unwrap_or(command));

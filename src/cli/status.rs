@@ -126,8 +126,7 @@ pub(crate) fn status_table(status: &ClusterStatus) -> String {
         Some(rooms) => format!("{}; add --key-file FILE to see them\n", counted(rooms, "room")),
         None => rooms_table(&status.rooms) + &more_rooms(status.next.as_deref()),
     };
-    let sites =
-        status.operation.sites.as_ref().map(|it| sites_table(it) + "\n").unwrap_or_default();
+    let sites = status.operation.sites.as_ref().map_or_default(|it| sites_table(it) + "\n");
     format!("{text}\n{}\n{sites}{rooms}", servers_table(status))
 }
 

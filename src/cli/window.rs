@@ -259,7 +259,7 @@ impl Window {
         {
             *room = self.title(room);
         }
-        event_line(&event).map(|text| self.style.paint("2", &text) + "\n").unwrap_or_default()
+        event_line(&event).map_or_default(|text| self.style.paint("2", &text) + "\n")
     }
 
     fn deliver(&mut self, delivery: &Delivery) -> String {
@@ -334,7 +334,7 @@ impl Window {
         let number = self.number(delivery, Some(&delivery.text));
         let name = self.people.called(&delivery.sender);
         let line = message_line(delivery, number, &name, self.is_mentioned(delivery), self.style);
-        let below = number.map(|number| self.lines_below(delivery, number)).unwrap_or_default();
+        let below = number.map_or_default(|number| self.lines_below(delivery, number));
         let quotation = self.ask_for_quotation(delivery, number);
         format!("{text}{start}{line}\n{below}{quotation}")
     }

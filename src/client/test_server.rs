@@ -103,7 +103,7 @@ impl FakeCluster {
     /// The texts in `room`, in order.
     pub(crate) fn texts(&self, room: &str) -> Vec<String> {
         let rooms = self.rooms.lock();
-        let messages = rooms.get(room).map(|room| room.messages.as_slice()).unwrap_or_default();
+        let messages = rooms.get(room).map_or_default(|room| room.messages.as_slice());
         messages.iter().map(|msg| msg.content.text().to_string()).collect()
     }
 

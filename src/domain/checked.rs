@@ -261,7 +261,7 @@ pub fn from_json<'a, T: Deserialize<'a>>(json: &'a [u8]) -> serde_json::Result<T
 /// One check of all input instead of one per field, so that no field can be forgotten. It is cheap: a number above the limit has at least
 /// [`DIGITS`] digits, so looking at every 16th byte is enough.
 pub(crate) fn check_numbers(json: &[u8]) -> Result<(), Fault> {
-    let may_be_in_long_number = |(at, window): (usize, &[u8])| {
+    let may_be_in_long_number = |(at, window): (usize, &[u8; DIGITS])| {
         window[DIGITS - 1].is_ascii_digit() && {
             let (before, after) = json.split_at(at * DIGITS + DIGITS - 1);
             let is_digit = |byte: &&u8| byte.is_ascii_digit();
@@ -270,7 +270,7 @@ pub(crate) fn check_numbers(json: &[u8]) -> Result<(), Fault> {
             digits >= DIGITS
         }
     };
-    if json.chunks_exact(DIGITS).enumerate().any(may_be_in_long_number) {
+    if json.as_chunks::<DIGITS>().0.iter().enumerate().any(may_be_in_long_number) {
         check_each_number(json)
     } else {
         Ok(())

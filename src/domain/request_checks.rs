@@ -52,6 +52,6 @@ pub(crate) fn check_name(
     if name.is_empty() {
         return Err(missing(msg, if what == "user name" { "sender_id" } else { "room_id" }));
     }
-    let fault = name.parse::<Name>().err().map(|fault| fault.to_string()).unwrap_or_default();
+    let fault = name.parse::<Name>().err().map_or_default(|fault| fault.to_string());
     Err(RequestError::InvalidName { message_id: msg.message_id.clone(), what, fault })
 }

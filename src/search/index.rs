@@ -219,7 +219,7 @@ impl Writer {
 
     /// How far `room_id` is indexed.
     pub(crate) fn progress(&self, room_id: &str) -> Progress {
-        self.rooms.get(room_id).map(|(_, progress)| *progress).unwrap_or_default()
+        self.rooms.get(room_id).map_or_default(|(_, progress)| *progress)
     }
 
     /// The log time of the first deletion whose words are still in the file, in milliseconds since 1970.

@@ -209,15 +209,15 @@ fn describe(mut event: TraceEvent, msg: &Message, user: Option<&str>) -> TraceEv
     (event.say, event.about) = (said.say, said.about);
     event.id.clone_from(&msg.message_id);
     event.room.clone_from(&msg.room_id);
-    event.term = msg.term.as_ref().map(ToString::to_string).unwrap_or_default();
+    event.term = msg.term.as_ref().map_or_default(ToString::to_string);
     event
 }
 
 fn stands(event: TraceEvent, standing: &Standing, say: String) -> TraceEvent {
     TraceEvent {
         state: standing.state.to_string(),
-        leader: standing.leader.as_ref().map(ToString::to_string).unwrap_or_default(),
-        term: standing.term.as_ref().map(ToString::to_string).unwrap_or_default(),
+        leader: standing.leader.as_ref().map_or_default(ToString::to_string),
+        term: standing.term.as_ref().map_or_default(ToString::to_string),
         cluster_id: standing.cluster_id.clone().unwrap_or_default(),
         say,
         ..event

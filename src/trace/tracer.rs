@@ -74,7 +74,7 @@ impl Standing {
     }
 
     fn role(&self) -> String {
-        let term = self.term.as_ref().map(|term| format!(" in term {term}")).unwrap_or_default();
+        let term = self.term.as_ref().map_or_default(|term| format!(" in term {term}"));
         match (self.state, &self.leader) {
             (ServerState::Leader, _) => format!("leads{term}"),
             (ServerState::ElectionInProgress, _) => "campaigns for leadership".into(),

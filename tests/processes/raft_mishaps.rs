@@ -40,8 +40,8 @@ fn an_empty_majority_elects_nobody() {
     write_some(&cluster, 0, "before", 20);
     let set_aside = |index: usize| cluster.folder.path().join(format!("aside-{index}"));
     let aside = [1, 2].map(set_aside);
-    for index in 0..3 {
-        cluster.servers[index].kill();
+    for server in &mut cluster.servers[..3] {
+        server.kill();
     }
     for (index, aside) in (1..).zip(&aside) {
         fs::rename(&cluster.servers[index].data, aside).unwrap();

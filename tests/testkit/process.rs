@@ -123,7 +123,7 @@ impl Server {
 
     /// The text of the file that has the output of its last start.
     pub(crate) fn log(&self) -> String {
-        self.logs.last().map(read).unwrap_or_default()
+        self.logs.last().map_or_default(read)
     }
 
     /// Whether it runs, unless it has ended by itself.

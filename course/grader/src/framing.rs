@@ -108,7 +108,7 @@ fn send(run: usize, story: &mut Story) -> Outcome {
     ));
     let reader = thread::spawn(move || {
         let mut bytes = Vec::new();
-        other.read_to_end(&mut bytes).map(|_| bytes).unwrap_or_default()
+        other.read_to_end(&mut bytes).map_or_default(|_| bytes)
     });
     let result = conn.send(&msg);
     conn.close();

@@ -161,7 +161,7 @@ impl Marker {
             (Some(errors), _) => (Outcome::DoesNotBuild, errors.clone()),
             (_, Some((stage, verdict))) => {
                 let property = verdict.property.as_deref().unwrap_or_default();
-                let rule = verdict.rule.map(|rule| format!(" (rule {rule})")).unwrap_or_default();
+                let rule = verdict.rule.map_or_default(|rule| format!(" (rule {rule})"));
                 (Outcome::Failed, format!("{stage}: {property}{rule}"))
             }
             _ => (Outcome::Passed, String::new()),

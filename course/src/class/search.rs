@@ -94,7 +94,7 @@ pub(super) fn project(upload: &Upload, name: &str, given: &Given) -> Step<Found>
 /// Whether a file outside of the handout's folders shows that its folder is the project `name`.
 fn shows_project(path: &Path, on_disk: &Path, name: &str) -> bool {
     let file = original_name(path);
-    let folder = path.parent().map(original_name).unwrap_or_default();
+    let folder = path.parent().map_or_default(original_name);
     let is_in_namesake =
         Path::new(&folder).file_prefix().is_some_and(|stem| stem.eq_ignore_ascii_case(name));
     file == format!("{name}.py")

@@ -104,8 +104,8 @@ impl Message {
 
     /// The text of the message `number`. No two are equal.
     pub(crate) fn text(&self, number: Number) -> String {
-        let mention = self.mentions.as_ref().map(|name| format!(" @{name}")).unwrap_or_default();
-        let link = self.preview.map(|_| format!(" {LINK}")).unwrap_or_default();
+        let mention = self.mentions.as_ref().map_or_default(|name| format!(" @{name}"));
+        let link = self.preview.map_or_default(|_| format!(" {LINK}"));
         format!("note m{number} v{}{mention}{link}", self.version)
     }
 }

@@ -243,7 +243,7 @@ impl World {
             lasted: now,
             months: self.calendar.table,
             trace: self.trace.into_lines(),
-            traced: self.tracing.map(Tracing::into_events).unwrap_or_default(),
+            traced: self.tracing.map_or_default(Tracing::into_events),
         }
     }
 

@@ -423,7 +423,7 @@ impl<'a> Drawer<'a> {
             if event.kind != Kind::Send || event.frame.is_none() {
                 continue;
             }
-            let received = self.received.get(&at).map(Vec::as_slice).unwrap_or_default();
+            let received = self.received.get(&at).map_or_default(Vec::as_slice);
             for peer in event.peers.iter().filter_map(|peer| self.servers.get(peer)) {
                 if !received.contains(peer) {
                     self.diagram.lost.push((self.places[at], *peer));

@@ -114,7 +114,7 @@ fn check_one_run(lives: &[Life]) -> Result<(), String> {
                 lives.iter().any(|other| other.node == node.as_str() && other.run.continues);
             if nodes.contains(node.as_str()) && !known.contains_key(sender.as_str()) && !is_part {
                 let theirs = lives.iter().find(|other| other.node == node.as_str());
-                let file = theirs.map(|other| other.file.display().to_string()).unwrap_or_default();
+                let file = theirs.map_or_default(|other| other.file.display().to_string());
                 return Err(format!(
                     "traces of different runs: {} heard from {sender}, an incarnation of {node} that is not in {file}",
                     life.file.display()

@@ -183,8 +183,8 @@ fn a_wiped_voter_helps_nobody_to_lead_before_it_is_repaired() {
     assert!(told.contains("neither votes nor counts for a majority"), "{told}");
     // Long enough for n1 to campaign, and for n2 to give a promise if it wanted to.
     sleep(QUIET * 2);
-    for index in 0..2 {
-        assert_eq!(cluster.servers[index].status().unwrap().leader, None, "n{} knows", index + 1);
+    for (number, server) in (1..).zip(&cluster.servers[..2]) {
+        assert_eq!(server.status().unwrap().leader, None, "n{number} knows");
     }
     cluster.servers[2].start();
     wait_whole(&cluster, 1);

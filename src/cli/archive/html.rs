@@ -103,8 +103,7 @@ impl Pages<'_, '_> {
         let [earlier, later] =
             [(page.checked_sub(1), "Earlier"), (has_more.then_some(page + 1), "Later")].map(
                 |(page, word)| {
-                    page.map(|it| format!(r#"<a href="{number}-{it}.html">{word}</a>"#))
-                        .unwrap_or_default()
+                    page.map_or_default(|it| format!(r#"<a href="{number}-{it}.html">{word}</a>"#))
                 },
             );
         writeln!(self.zip, r#"<nav><a href="../index.html">All rooms</a>{earlier}{later}</nav>"#)
@@ -121,7 +120,7 @@ impl Pages<'_, '_> {
             self.starts.push((message.id, message.ms));
             self.begin()?;
         }
-        let note = message.thread.map(|root| self.reference_to(root)).unwrap_or_default();
+        let note = message.thread.map_or_default(|root| self.reference_to(root));
         self.article(message, (if is_written { "again" } else { "m" }, ""), &note)?;
         for index in &message.replies {
             if let Some(reply) = self.contents.archivist.message_at(self.room_id, *index) {

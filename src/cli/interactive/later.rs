@@ -117,7 +117,7 @@ impl TerminalClient {
             self.window.lock().check_mentions(text, &edited.room_id);
         }
         for it in &timers {
-            let rule = it.repeat.as_ref().map(|rule| format!(", {rule}")).unwrap_or_default();
+            let rule = it.repeat.as_ref().map_or_default(|rule| format!(", {rule}"));
             let what = self.purpose(&it.room_id) + &rule;
             say!("* {}", plain(&format!("{}  {}  {what}: {}", it.id, shown(it.at), it.text)));
         }

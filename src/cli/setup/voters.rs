@@ -86,7 +86,7 @@ pub(super) fn become_voter(servers: &Servers, id: &NodeId) -> Result<(), StartEr
             return Ok(());
         }
         if told.elapsed() > PATIENCE / 6 {
-            let behind = behind.map(|it| format!("; it lacks {it} entries")).unwrap_or_default();
+            let behind = behind.map_or_default(|it| format!("; it lacks {it} entries"));
             complain(&format_args!("waiting: {id} votes when it has caught up{behind}"));
             told = Instant::now();
         }

@@ -153,7 +153,7 @@ fn watch(servers: &Servers, subjects: &BTreeSet<Subject>) -> Result<Listing, Sta
         let text = format!(
             "{} left. {line}{}{}",
             listing.survey.moving,
-            files(&listing).map(|it| format!(" {it}")).unwrap_or_default(),
+            files(&listing).map_or_default(|it| format!(" {it}")),
             down.concat()
         );
         if std::mem::replace(&mut shown, text) != shown {

@@ -234,10 +234,9 @@ fn several(backups: &Backups, chats: &Chats, ids: &[ClusterId]) -> Result<String
     let mut rows = vec![["CHAT", "BACKUPS", "OLDEST", "NEWEST", ""].map(String::from)];
     for id in ids {
         let all = &chats.generations[id];
-        let [first, last] =
-            [all.first(), all.last()].map(|it| it.map(local_time).unwrap_or_default());
+        let [first, last] = [all.first(), all.last()].map(|it| it.map_or_default(local_time));
         let original = rank_of_chat(backups, chats, *id)?.ancestry.trial_of();
-        let mark = original.map(|original| format!("a trial of {original}")).unwrap_or_default();
+        let mark = original.map_or_default(|original| format!("a trial of {original}"));
         rows.push([id.to_string(), all.len().to_string(), first, last, mark]);
     }
     Ok(format!(

@@ -72,7 +72,7 @@ impl Window {
 
     /// The files of the message at `index`.
     pub(in crate::cli) fn files_of(&self, index: Index) -> Vec<SharedFile> {
-        self.shown.details(index).map(|it| it.files.clone()).unwrap_or_default()
+        self.shown.details(index).map_or_default(|it| it.files.clone())
     }
 
     /// The lines below the message with this `number`: what it answers, and its details.

@@ -114,7 +114,7 @@ impl Directory {
 
     /// The requests that are due.
     pub(super) fn requests(&mut self) -> Vec<Message> {
-        let unasked = self.unasked.as_mut().map(std::mem::take).unwrap_or_default();
+        let unasked = self.unasked.as_mut().map_or_default(std::mem::take);
         let named = unasked.chunks(ASKED_MAX).map(|names| request(Some(names.into()), None));
         named.chain(self.listing.begins().then(|| request(None, None))).collect()
     }
@@ -210,7 +210,7 @@ impl Window {
 
 fn table(people: &[Person]) -> String {
     let rows = people.iter().filter(|person| !person.disabled).map(|person| {
-        let role = person.role.map(|role| role.to_string()).unwrap_or_default();
+        let role = person.role.map_or_default(|role| role.to_string());
         let role = if person.restricted { RESTRICTED.into() } else { role };
         let online = if person.online { "online" } else { "" };
         [

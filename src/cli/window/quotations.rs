@@ -31,7 +31,7 @@ impl Window {
             return String::new();
         };
         self.ask(QuotationRequest::quoted_by(&delivery.room, index));
-        let label = number.map(|number| format!("#{number} ")).unwrap_or_default();
+        let label = number.map_or_default(|number| format!("#{number} "));
         format!("{PLACEHOLDER}{index} {label}\n")
     }
 

@@ -39,7 +39,7 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
             );
         }
         let is_ancestor = id.is_some_and(|id| said.iter().any(|status| status.operation.ancestry.ancestor(id).is_some()));
-        let id = id.map(|id| format!(" {id}")).unwrap_or_default();
+        let id = id.map_or_default(|id| format!(" {id}"));
         let kinship = if is_ancestor { ", its original from before a restore or a recovery" } else { "" };
         let weight = if what.iter().all(|shared| *shared == HAS_BACKUPS) { Weight::Note } else { Weight::Trouble };
         NamedFinding {

@@ -13,7 +13,7 @@ pub(crate) fn describe(upgrade: &UpgradeStatus) -> String {
     let state = until.map_or("is not finished".into(), |time| {
         format!("is on trial until {}", time.strftime("%Y-%m-%d %H:%M UTC"))
     });
-    let obstacle = obstacle.as_ref().map(|obstacle| format!("; {obstacle}")).unwrap_or_default();
+    let obstacle = obstacle.as_ref().map_or_default(|obstacle| format!("; {obstacle}"));
     let clock = if *waits_for_clock { " Its end waits, because the clock has jumped." } else { "" };
     format!(
         "The upgrade to {version} {state}{obstacle}.{clock} It holds back: {}.",

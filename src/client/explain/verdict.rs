@@ -314,7 +314,7 @@ pub(super) fn of_ring(said: &[&ClusterStatus]) -> NamedFinding {
 }
 
 fn voters(status: &ClusterStatus) -> &[NodeId] {
-    status.order.as_ref().map(|order| order.voters.as_slice()).unwrap_or_default()
+    status.order.as_ref().map_or_default(|order| order.voters.as_slice())
 }
 
 /// Sentences after a full stop begin with a capital letter, unless a number does.

@@ -140,7 +140,7 @@ impl Successor {
 
     /// Why a server of the old chat takes no clients.
     pub(crate) fn reason(&self) -> String {
-        let place = self.server_url().map(|url| format!(" at {url}")).unwrap_or_default();
+        let place = self.server_url().map_or_default(|url| format!(" at {url}"));
         format!("this server has an outdated copy of the chat, which now runs{place}")
     }
 }

@@ -129,7 +129,7 @@ impl Stream<'_> {
         let rooms = self.has_list.then(|| self.positions.rooms.clone());
         let page =
             feed.read(&EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
-        let mut text = page.map(|page| self.events_of(page)).unwrap_or_default();
+        let mut text = page.map_or_default(|page| self.events_of(page));
         for Command { id, text: words, control, menus } in feed.take_commands() {
             let Some(Invocation { user, trigger, room_id, .. }) = Invocation::parse(&id) else {
                 continue;

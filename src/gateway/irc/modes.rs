@@ -158,7 +158,7 @@ pub(super) fn change_text(change: &ModeChange) -> String {
         ModeChange::Rule(rule) => ('+', rule),
         ModeChange::NoRule(rule) => ('-', rule),
     };
-    mode_of(rule).map(|(mode, param)| format!("{sign}{mode}{param}")).unwrap_or_default()
+    mode_of(rule).map_or_default(|(mode, param)| format!("{sign}{mode}{param}"))
 }
 
 /// The letter of a rule, if IRC has one, and its parameter after a space. A key is not shown.

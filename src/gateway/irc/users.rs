@@ -48,7 +48,7 @@ impl Session<'_> {
     }
 
     fn own_profile(&mut self) -> Result<Profile, Halt> {
-        Ok(self.user(&self.nick.clone())?.map(|user| user.profile).unwrap_or_default())
+        Ok(self.user(&self.nick.clone())?.map_or_default(|user| user.profile))
     }
 
     pub(super) fn set_profile(&mut self, profile: Profile) -> Result<(), Halt> {

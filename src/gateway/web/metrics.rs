@@ -207,7 +207,7 @@ impl Page {
             self.head("clock_jump_seconds", "gauge", help);
             let size = (i128::from(jump.time_ms) - i128::from(jump.former_ms)) / 1000;
             // The name comes from the log, where it need not be a valid id.
-            let server = jump.server.parse::<NodeId>().map(|id| id.to_string()).unwrap_or_default();
+            let server = jump.server.parse::<NodeId>().map_or_default(|id| id.to_string());
             self.line("clock_jump_seconds", &[("server", &server)], size);
         }
     }

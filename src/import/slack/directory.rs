@@ -74,7 +74,7 @@ impl Labels {
         let slackbot = || Person { id: id.into(), is_bot: true, ..Person::default() };
         Person {
             name: self.name(id).unwrap_or(id).into(),
-            display_name: self.0.get(id).map(|(_, full)| full.clone()).unwrap_or_default(),
+            display_name: self.0.get(id).map_or_default(|(_, full)| full.clone()),
             ..if id == SLACKBOT { slackbot() } else { Person::unlisted(id) }
         }
     }

@@ -13,7 +13,7 @@ impl Decoder {
 
     /// Answers to WebSocket pings, as whole frames; mostly none.
     pub(in crate::network) fn take_pongs(&mut self) -> Vec<u8> {
-        self.web_socket.as_deref_mut().map(Unwrapper::take_pongs).unwrap_or_default()
+        self.web_socket.as_deref_mut().map_or_default(Unwrapper::take_pongs)
     }
 
     /// The Close frame to send, when no more WebSocket frames can come.

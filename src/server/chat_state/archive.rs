@@ -112,8 +112,7 @@ impl Archivist<'_> {
             email: it
                 .own_address()
                 .filter(|own| own.confirmed || !it.has_owner())
-                .map(|own| own.email.as_str().into())
-                .unwrap_or_default(),
+                .map_or_default(|own| own.email.as_str().into()),
         })
     }
 
@@ -122,7 +121,7 @@ impl Archivist<'_> {
         let Some(account) = self.0.people.account(id) else { return Personal::default() };
         let timed_status = account.timed_status.as_deref().cloned();
         Personal {
-            status: account.card.as_ref().map(|card| card.status.clone()).unwrap_or_default(),
+            status: account.card.as_ref().map_or_default(|card| card.status.clone()),
             timed_status: timed_status.filter(|status| self.0.now.removal_ms() < status.until_ms),
             sections: self.0.rights().readable_sections(id),
             quiet_hours: account.card.as_ref().and_then(|card| card.quiet_hours.clone()),
@@ -213,7 +212,7 @@ impl Archivist<'_> {
             read_only: access.is_read_only(),
             title: access.about.title,
             description: access.about.description,
-            topic: rules.topic.map(|it| it.text).unwrap_or_default(),
+            topic: rules.topic.map_or_default(|it| it.text),
             archived,
 
             default,

@@ -343,7 +343,7 @@ impl ReplicatedStorage {
     pub(crate) fn blocks_named_by(state: &PackedBytes) -> BlockIds {
         let may_have_blocks = state.get(0, 12) != br#"{"version":4"#;
         let storage = may_have_blocks.then(|| Self::from_saved(state).ok()).flatten();
-        storage.map(|storage| storage.messages.block_ids(false)).unwrap_or_default()
+        storage.map_or_default(|storage| storage.messages.block_ids(false))
     }
 
     /// Reads a state that [`to_snapshot`](Self::to_snapshot) has written, and that names no block in a store.

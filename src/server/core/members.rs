@@ -39,7 +39,7 @@ impl Core {
     #[cfg(feature = "replicated-log")]
     pub(crate) fn unsubscribe_all(&mut self, room_id: &str) -> Vec<String> {
         let room = self.managed_rooms.get_mut(room_id);
-        room.map(|room| std::mem::take(&mut room.client_ids)).unwrap_or_default()
+        room.map_or_default(|room| std::mem::take(&mut room.client_ids))
     }
 
     /// The members of `room` that are connected here, each with its gap if there is one.
@@ -85,7 +85,7 @@ impl Core {
         let mut notice = Message::of(Kind::JoinRoom, user).in_room(room_id);
         let entrant = self.presence.get(session).map(|info| Entrant {
             logged_in: info.logged_in,
-            real_name: info.profile.as_ref().map(|it| it.real_name.clone()).unwrap_or_default(),
+            real_name: info.profile.as_ref().map_or_default(|it| it.real_name.clone()),
         });
         if let Some(entrant) = entrant.filter(|entrant| *entrant != Entrant::default()) {
             notice = notice.with_content(&entrant);
@@ -108,10 +108,7 @@ impl Core {
 
     /// The connections of the members of `room_id` here.
     pub(crate) fn conns_in(&self, room_id: &str) -> Vec<ConnId> {
-        self.managed_rooms
-            .get(room_id)
-            .map(|room| self.conns_of(&room.client_ids))
-            .unwrap_or_default()
+        self.managed_rooms.get(room_id).map_or_default(|room| self.conns_of(&room.client_ids))
     }
 
     /// Sends `frame` to all members of `room_id` here.

@@ -23,7 +23,7 @@ impl Core {
             room_id: room_id.into(),
             more_members: self.presence.count_in(room_id).saturating_sub(members.len()) as u64,
             members,
-            held_back: self.managed_rooms.get(room_id).map(held_back).unwrap_or_default(),
+            held_back: self.managed_rooms.get(room_id).map_or_default(held_back),
             ..RoomStatus::default()
         };
         (room, next)

@@ -145,8 +145,7 @@ impl Core {
     pub(crate) fn take_over_from(&mut self, other: ClusterId, step: &Step) {
         let original = self.cluster.original.iter().filter(|original| original.cluster == other);
         let of_original = original.flat_map(|original| &original.addresses);
-        let mut addresses =
-            self.opponent(other).map(|chat| chat.addresses.clone()).unwrap_or_default();
+        let mut addresses = self.opponent(other).map_or_default(|chat| chat.addresses.clone());
         addresses.extend(of_original.flat_map(|text| text.parse::<Address>()));
         self.change_lineage(step, |lineage| {
             lineage.take_over(other);

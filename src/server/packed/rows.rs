@@ -375,7 +375,7 @@ fn put_text(bytes: &mut Vec<u8>, text: &str) {
 
 /// The size of a text including its length, in bytes.
 fn length_of_text(text: &str) -> usize {
-    let bits = (usize::BITS - text.len().leading_zeros()).max(1);
+    let bits = text.len().bit_width().max(1);
     bits.div_ceil(7) as usize + text.len()
 }
 

@@ -24,8 +24,7 @@ fn spare_voters(members: &[MemberStatus]) -> usize {
 pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
     let list =
         servers.ask(|address, tls| Operator::default().members(address, &MemberContent::List, tls));
-    let (mut plan, mut members) =
-        (Plan::default(), list.map(|list| list.members).unwrap_or_default());
+    let (mut plan, mut members) = (Plan::default(), list.map_or_default(|list| list.members));
     let before = spare_voters(&members);
     members.retain(|member| member.id != *id);
     let after = spare_voters(&members);

@@ -44,7 +44,7 @@ pub(super) fn sign_of_life(
 ) -> Result<Option<String>, StartError> {
     let (_, statuses) = own_cluster(servers)?;
     let original = find_original(chat, &statuses);
-    let mut addresses = original.map(|original| original.addresses.clone()).unwrap_or_default();
+    let mut addresses = original.map_or_default(|original| original.addresses.clone());
     // After a recovery, the other chat may run on a machine that this chat still counts as a member.
     for status in &statuses {
         let dead = status.servers.iter().filter(|server| server.state != Liveness::Alive);
@@ -101,7 +101,7 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
     let (servers, statuses) = own_cluster(servers)?;
     let (mut plan, name) = (Plan::asking(Asks::Never), name_of(chat));
     let other = chat.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
-    let waiting = other.map(|id| waiting_settings(&statuses, id)).unwrap_or_default();
+    let waiting = other.map_or_default(|id| waiting_settings(&statuses, id));
     let backups = match other {
         Some(id) => list_backups(id, &waiting, &servers, &statuses)?,
         None => BTreeMap::new(),

@@ -326,7 +326,7 @@ mod tests {
     }
 
     fn ids(due: Option<(NodeId, Vec<Message>)>) -> Vec<(String, u64)> {
-        let messages = due.map(|(_, messages)| messages).unwrap_or_default();
+        let messages = due.map_or_default(|(_, messages)| messages);
         messages.into_iter().map(|msg| (msg.message_id, msg.seq.unwrap())).collect()
     }
 

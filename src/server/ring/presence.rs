@@ -103,7 +103,7 @@ impl Core {
                 bytes += (1 + told.rooms.len()) * ENTRY_BYTES;
                 is_full.then(|| session.clone())
             });
-            let later = first_left.map(|session| rest.split_off(&session)).unwrap_or_default();
+            let later = first_left.map_or_default(|session| rest.split_off(&session));
             let last = rest.keys().next_back().cloned().unwrap_or_default();
             let more = !later.is_empty();
             let part = SyncContent::Presence { after, sessions: rest, more };

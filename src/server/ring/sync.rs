@@ -73,7 +73,7 @@ impl Ring {
         let replication = self.causal_multicast_handler.replication_of(room_id);
         RoomClock {
             held: held.unwrap_or_default(),
-            synced: replication.map(|replication| replication.synced.clone()).unwrap_or_default(),
+            synced: replication.map_or_default(|replication| replication.synced.clone()),
             want: self.replicas_of(core, room_id).contains(&core.server_id),
             again: false,
             complete: replication.is_some_and(|replication| replication.complete),

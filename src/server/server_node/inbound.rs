@@ -53,8 +53,7 @@ impl ServerNode {
         msg: &Message,
         step: &Step,
     ) -> Flow {
-        let user =
-            self.core.clients.get(session).map(|client| client.user.clone()).unwrap_or_default();
+        let user = self.core.clients.get(session).map_or_default(|client| client.user.clone());
         let request = Request { conn, session, user: &user, msg: &with_small_names(msg), step };
         let done = self.core.may_ask(request).and_then(|()| match session {
             "" => self.process_first_message(request),

@@ -128,7 +128,7 @@ impl ServerNode {
             cluster: self.core.config.cluster.clone(),
             servers: self.core.live_addresses(),
             leader: self.leader_id(),
-            rooms: reader.map(|reader| self.room_names(reader, "").0).unwrap_or_default(),
+            rooms: reader.map_or_default(|reader| self.room_names(reader, "").0),
         };
         request.reply(&self.core, &content);
         self.core.charge_told(conn, ROOMS_TOLD, step);

@@ -142,7 +142,7 @@ impl Play {
         let with_blocks =
             design.strip_suffix(b" blocks").filter(|it| matches!(*it, b"raft" | b"sequencer"));
         let mut cluster = with_blocks.map_or_else(|| Self::start(design, false), Self::with_blocks);
-        let lost = with_blocks.map(|_| Self::lose_block(&mut cluster)).unwrap_or_default();
+        let lost = with_blocks.map_or_default(|_| Self::lose_block(&mut cluster));
         let alice = cluster.client("n1", "alice");
         cluster.join(&alice, "lobby", crate::domain::content::JoinRoom::default());
         let stranger = cluster.connect("n1");

@@ -104,7 +104,7 @@ impl Disk for BadDisk {
             return Err(kind.into());
         }
         let less = |count: usize| count.checked_sub(1);
-        if self.full_writes.fetch_update(Ordering::SeqCst, Ordering::SeqCst, less).is_ok() {
+        if self.full_writes.try_update(Ordering::SeqCst, Ordering::SeqCst, less).is_ok() {
             SystemDisk.write(file, &bytes[..bytes.len() / 2])?;
             return Err(io::Error::from_raw_os_error(28));
         }

@@ -92,7 +92,12 @@ fn no_bytes_of_a_removed_block_are_in_any_file() {
     let mut pieces: Vec<&[u8]> = bytes.windows(12).collect();
     pieces.sort_unstable();
     for block in &all {
-        let is_there = block.unpack().chunks_exact(12).any(|it| pieces.binary_search(&it).is_ok());
+        let is_there = block
+            .unpack()
+            .as_chunks::<12>()
+            .0
+            .iter()
+            .any(|piece| pieces.binary_search(&&piece[..]).is_ok());
         assert_eq!(is_there, kept.contains(block), "{block:?}");
     }
     let needed: usize = kept.iter().map(|block| block.packed().len() + 2048).sum();

@@ -136,7 +136,7 @@ impl Bucket {
         let url = rusty_s3::signing::sign(
             &SystemTime::now().try_into().unwrap_or_default(),
             method,
-            self.address.object_url(&request.name.map(|it| self.key(it)).unwrap_or_default()),
+            self.address.object_url(&request.name.map_or_default(|it| self.key(it))),
             credentials.key(),
             credentials.secret(),
             credentials.token(),

@@ -19,7 +19,7 @@ pub(crate) fn html(data_json: &str, style: &str, markup: &str, script: &str) -> 
         markup = markup,
         // In JSON this character stands only in strings. Without it, no text can end the element.
         data = data_json.replace('<', "\\u003c"),
-        script = format!("{}\n{{\n{}\n}}", inline(&MODULES.concat()), inline(script)),
+        script = format_args!("{}\n{{\n{}\n}}", inline(&MODULES.concat()), inline(script)),
     )
 }
 

@@ -92,7 +92,7 @@ impl World {
         let Some(mut cut) = self.lasting_cut.clone() else { return };
         let now = self.agenda.now();
         let leadership = |node: &ServerNode| (node.leader_id(), node.term().cloned());
-        let of = |host| self.node(host).map(leadership).unwrap_or_default();
+        let of = |host| self.node(host).map_or_default(leadership);
         let leaders: Vec<_> = (0..self.plan.nodes).map(of).collect();
         if leaders != cut.leaders.0 {
             cut.leaders = (leaders, now);

@@ -56,7 +56,7 @@ impl World {
             tracer.end(&running.node.standing());
         }
         let effects = running.cm.take();
-        let counts = running.node.log_engine().map(|log| log.snapshots).unwrap_or_default();
+        let counts = running.node.log_engine().map_or_default(|log| log.snapshots);
         let before = std::mem::replace(&mut running.snapshots, counts);
         let fatal = running.node.fatal().map(str::to_string);
         let has_old_copy = running.node.has_old_copy();

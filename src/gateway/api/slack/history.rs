@@ -38,7 +38,7 @@ impl Period {
 }
 
 fn moment_in(details: &Update) -> Moment {
-    details.context.as_ref().map(|context| context.moment).unwrap_or_default()
+    details.context.as_ref().map_or_default(|context| context.moment)
 }
 
 impl Method<'_, '_> {
@@ -92,7 +92,7 @@ impl Method<'_, '_> {
 }
 
 fn answer(messages: Vec<Value>, next: Option<Index>) -> Value {
-    let cursor = next.map(|index| index.to_string()).unwrap_or_default();
+    let cursor = next.map_or_default(|index| index.to_string());
     json!({ "messages": messages, "has_more": next.is_some(), "response_metadata": { "next_cursor": cursor } })
 }
 

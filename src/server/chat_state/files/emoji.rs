@@ -39,7 +39,7 @@ impl Files {
 
     /// The path of the logo, or an empty text. It needs no login, and changes with the picture.
     pub(crate) fn logo_path(&self) -> String {
-        self.logo().map(|(_, hash)| format!("{LOGO_PATH}{hash}")).unwrap_or_default()
+        self.logo().map_or_default(|(_, hash)| format!("{LOGO_PATH}{hash}"))
     }
 
     /// Keeps the upload `number` of `user` as the emoji `name`.

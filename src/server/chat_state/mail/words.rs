@@ -131,7 +131,7 @@ impl Overview<'_> {
         let team = Some(self.0.people.team_name()).filter(|it| !it.is_empty());
         let team = one_line(team.unwrap_or("Roundtable"));
         let values = [("team", &*team), ("user", user)];
-        let secret = letter.token(key).map(|it| it.reveal()).unwrap_or_default();
+        let secret = letter.token(key).map_or_default(|it| it.reveal());
         let link = match letter.purpose {
             Purpose::Invitation | Purpose::Reset => format!("{url}#invitation={user}:{secret}"),
             Purpose::Confirmation => format!("{url}#mail=confirm:{user}:{secret}"),

@@ -127,7 +127,7 @@ impl MarkEditor<'_> {
             return self.remind(&entry.sender_id, &item);
         }
         let mut members: Vec<String> =
-            self.rooms.group_members(room_id).map(MemberNames::to_vec).unwrap_or_default();
+            self.rooms.group_members(room_id).map_or_default(MemberNames::to_vec);
         // A group that somebody has closed returns with its next message.
         members.iter().for_each(|user| _ = self.add_to_list(user, room_id, item.index - 1));
         let names = self.people.mentioned_in(entry);

@@ -256,12 +256,12 @@ impl Room {
         if block.is_none() && at + 1 == self.blocks.len() {
             self.notes.outline = None;
         }
-        let added = block.as_ref().map(Block::amount).unwrap_or_default();
+        let added = block.as_ref().map_or_default(Block::amount);
         let old = match block {
             Some(block) => self.blocks.get_mut(at).map(|old| std::mem::replace(old, block)),
             None => self.blocks.remove(at),
         };
-        self.sealed = self.sealed.plus(added).minus(old.map(|it| it.amount()).unwrap_or_default());
+        self.sealed = self.sealed.plus(added).minus(old.map_or_default(|it| it.amount()));
     }
 
     /// Makes the part at `at` anew, from what `copy` pushes for each of its rows. It is split where it has grown to `bytes_max`. The old rows

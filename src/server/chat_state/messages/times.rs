@@ -127,8 +127,7 @@ impl Times {
 
     /// The messages of the first `count` marks.
     fn first(&self, count: usize) -> Oldest {
-        let Mark { ms, seq, bytes, .. } =
-            count.checked_sub(1).map(|at| self.0[at]).unwrap_or_default();
+        let Mark { ms, seq, bytes, .. } = count.checked_sub(1).map_or_default(|at| self.0[at]);
         let next = self.0.get(count).map_or(Index::MAX, |next| next.seq);
         Oldest { up_to: seq, until_ms: ms, bytes, next }
     }

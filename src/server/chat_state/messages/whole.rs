@@ -109,7 +109,7 @@ pub(in super::super) struct Loader {
 impl Loader {
     pub(in super::super) fn new(history: Option<SavedHistory>, cache: Arc<Cache>) -> Self {
         let block_bytes = history.as_ref().map(|it| it.block_bytes.max(BLOCK_BYTES_LEAST));
-        let times = history.map(|it| it.times).unwrap_or_default();
+        let times = history.map_or_default(|it| it.times);
         let messages = MessageStorage { times, block_bytes, cache, ..MessageStorage::default() };
         Self { messages, places: Vec::new(), gone: BTreeMap::new() }
     }

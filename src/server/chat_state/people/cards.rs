@@ -75,7 +75,7 @@ impl PeopleEditor<'_> {
         let sections = section
             .map(|change| self.edit_rooms().rights().changed_sections(user, change))
             .transpose()?;
-        let old = self.people.card(user).map(|card| Card::clone(card)).unwrap_or_default();
+        let old = self.people.card(user).map_or_default(|card| Card::clone(card));
         let photo = change.photo.unwrap_or(old.photo);
         if photo != old.photo {
             if photo > 0 {

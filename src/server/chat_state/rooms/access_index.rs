@@ -46,7 +46,7 @@ impl AccessIndex {
         for property in self.properties.remove(room_id).unwrap_or_default() {
             self.rooms.set(property, room_id.into(), false);
         }
-        let properties = access.map(properties_of).unwrap_or_default();
+        let properties = access.map_or_default(properties_of);
         properties.iter().for_each(|known| self.rooms.set(known.clone(), room_id.into(), true));
         self.properties.extend((!properties.is_empty()).then(|| (room_id.into(), properties)));
     }

@@ -62,8 +62,7 @@ impl RoomEditor<'_> {
             }
         }
 
-        let removed =
-            self.rooms.rules(room_id).map(|rules| rules.removed.clone()).unwrap_or_default();
+        let removed = self.rooms.rules(room_id).map_or_default(|rules| rules.removed.clone());
         let rules = RoomRules { made: seq, removed, ..RoomRules::default() };
         self.rooms.rules.insert(room_id.clone(), rules.into());
         self.change_unrecorded(&entry.sender_id, room_id, MemberChange::Moderate(true));

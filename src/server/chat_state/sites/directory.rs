@@ -333,13 +333,8 @@ impl Stamps<'_> {
 
     /// The record of `subject` with its next version.
     pub(super) fn next_record(self, subject: &Subject) -> Record {
-        let known = self
-            .sites
-            .directory
-            .records
-            .get(subject)
-            .map(|it| Record::clone(it))
-            .unwrap_or_default();
+        let known =
+            self.sites.directory.records.get(subject).map_or_default(|it| Record::clone(it));
         let lineage = self.sites.has_rules(V0_5).then(|| known.lineage());
         Record { version: self.next_version(subject), lineage, ..known }
     }

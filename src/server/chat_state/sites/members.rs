@@ -42,7 +42,7 @@ impl RoomEditor<'_> {
     /// Makes the access list and the members of `room_id` agree with the `rules` of its home. `cause` has changed them last.
     pub(super) fn copy_members(&mut self, room_id: &str, rules: &Rules, cause: &Message) {
         let mut access = rules.access.clone();
-        let invited = access.as_mut().map(|it| std::mem::take(&mut it.invited)).unwrap_or_default();
+        let invited = access.as_mut().map_or_default(|it| std::mem::take(&mut it.invited));
         let was_private = self.rooms.set_access(room_id, access).is_private;
         let ranks = match &rules.writers {
             None => old_lists::ranks(self.rights(), room_id, invited),

@@ -220,7 +220,7 @@ impl Router<'_> {
     pub(crate) fn packing(self, subject: &Subject, tenure: Tenure) -> Packing {
         let (state, user, parcel) = (self.0, &*subject.name, self.parcel(subject, tenure));
         let marks = state.marks.by_user().get(user).filter(|_| parcel.logins.is_some());
-        let choices: BTreeMap<_, _> = marks.map(|marks| marks.threads.clone()).unwrap_or_default();
+        let choices: BTreeMap<_, _> = marks.map_or_default(|marks| marks.threads.clone());
         let mut rooms = Vec::new();
         if !choices.is_empty() {
             // A person can follow a thread in a public room without being its member.
@@ -277,7 +277,7 @@ impl Router<'_> {
 impl MarkEditor<'_> {
     /// Gives the account `user` the `marks` that it had at its former home.
     pub(super) fn unpack(&mut self, user: &str, marks: Vec<(String, Mark)>) {
-        let mut own = self.marks.by_user().get(user).map(|it| (**it).clone()).unwrap_or_default();
+        let mut own = self.marks.by_user().get(user).map_or_default(|it| (**it).clone());
         own.inbox.retain(|it| it.reason != Reason::Invitation);
         let mut timers = Vec::new();
         for (room_id, mark) in marks {
@@ -312,7 +312,7 @@ impl MarkEditor<'_> {
 
     /// The account `user` has another home now, and has only its list of rooms here.
     pub(super) fn keep_list_only(&mut self, user: &str) {
-        let mut own = self.marks.by_user().get(user).map(|it| (**it).clone()).unwrap_or_default();
+        let mut own = self.marks.by_user().get(user).map_or_default(|it| (**it).clone());
         (own.inbox, own.saved, own.threads, own.timers) = Default::default();
         self.marks.replace(user, Some(own.into()));
     }

@@ -124,7 +124,7 @@ impl Publisher<'_> {
                 card: Card { photo: 0, ..account.card.as_deref().cloned().unwrap_or_default() },
                 timed_status: account.timed_status.clone(),
                 photo: self.files.photo_of(self.people, name),
-                away: self.marks.user_notes(name).map(|it| it.away.clone()).unwrap_or_default(),
+                away: self.marks.user_notes(name).map_or_default(|it| it.away.clone()),
                 kicks: rooms.iter().filter(|_| merges).filter_map(kick).collect(),
                 subject: account.linked.as_ref().filter(|_| merges).map(|it| it.subject.clone()),
                 rooms,

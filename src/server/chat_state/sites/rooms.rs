@@ -156,8 +156,7 @@ impl Publisher<'_> {
         if self.publish(Class::Room.of(room_id), Value::Room(self.audience_now(room_id))) {
             self.note_audience(room_id);
         }
-        let mut causes =
-            self.sites.directory.rules(room_id).map(|it| it.causes.clone()).unwrap_or_default();
+        let mut causes = self.sites.directory.rules(room_id).map_or_default(|it| it.causes.clone());
         causes.extend(
             cause
                 .filter(|it| it.kind() != Kind::Topic)
@@ -206,7 +205,7 @@ impl Publisher<'_> {
     }
 
     fn dropped_now(&self, room_id: &str) -> (Stamp, u64) {
-        let known = self.sites.directory.rules(room_id).map(|it| it.dropped).unwrap_or_default();
+        let known = self.sites.directory.rules(room_id).map_or_default(|it| it.dropped);
         let forgotten = self.messages.forgotten_in(room_id);
         let stamp = self.sites.epochs.stamp(forgotten);
         if forgotten > self.sites.cursor(room_id).1 && stamp > known.0 {
@@ -284,12 +283,8 @@ impl ReplicatedStorage {
                 .iter()
                 .for_each(|it| self.marks.unfollow(it, room_id));
             let mut closed = Access::created(true);
-            closed.about.former = self
-                .sites
-                .directory
-                .audience(room_id)
-                .map(|it| it.titles.clone())
-                .unwrap_or_default();
+            closed.about.former =
+                self.sites.directory.audience(room_id).map_or_default(|it| it.titles.clone());
             self.edit_rooms().found_room(room_id, closed, None);
             self.sites.notify(Notice::Rights(room_id.into()));
         }

@@ -238,7 +238,7 @@ impl Disks {
 
     /// The release that `id` ran when it was last connected.
     pub fn release_of(&self, id: &NodeId) -> Release {
-        self.known.get(id).map(|known| known.release).unwrap_or_default()
+        self.known.get(id).map_or_default(|known| known.release)
     }
 
     /// Writes the notes if they changed a while ago.

@@ -193,7 +193,7 @@ impl Fetching {
         data: &[u8],
     ) -> Result<Option<Block>, ()> {
         let before = self.partial.take().filter(|(of, _)| *of == id && offset > 0);
-        let mut bytes = before.map(|(_, bytes)| bytes).unwrap_or_default();
+        let mut bytes = before.map_or_default(|(_, bytes)| bytes);
         if bytes.len() != offset || data.is_empty() || total > BLOCK_BYTES_MAX {
             return Err(());
         }

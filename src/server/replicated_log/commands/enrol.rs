@@ -34,8 +34,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             EnrolEntry::Issue { token: hashed(id.to_string()), lasts_ms }
         }
         Enrolment::Redeem { token, attempt, server } => {
-            let token =
-                Token::parse(&token).map(|it| hashed(it.id().to_string())).unwrap_or_default();
+            let token = Token::parse(&token).map_or_default(|it| hashed(it.id().to_string()));
             let attempt = hashed(attempt);
             // A stranger must not be able to append entries.
             if let Some(why) =

@@ -331,7 +331,7 @@ pub(crate) fn follow_presence(storage: &mut ReplicatedStorage, core: &mut Core, 
         let SessionPresence { user, epoch, logged_in, rooms, profile } = presence;
         core.joined(&server.node_id(), &session, (&user, logged_in), epoch, step);
         core.note_profile(&session, profile, step);
-        let before = core.presence.get(&session).map(|it| it.rooms.clone()).unwrap_or_default();
+        let before = core.presence.get(&session).map_or_default(|it| it.rooms.clone());
         core.follow_rooms(&session, &before, &rooms, step);
         core.presence.set_server(&session, Some(server), change);
         if away {

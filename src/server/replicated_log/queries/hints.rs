@@ -113,7 +113,7 @@ impl Watching {
                 *told = hint;
             }
         }
-        let next_name = turn.next().map(|(name, _)| name.clone()).unwrap_or_default();
+        let next_name = turn.next().map_or_default(|(name, _)| name.clone());
         self.next = (next_name, watchers.next().map_or(0, |conn| conn.0));
         for (conn, mut names) in news {
             let Some(watcher) = self.by_conn.get_mut(&conn) else { continue };
@@ -171,8 +171,8 @@ fn hint_of(storage: &ReplicatedStorage, core: &Core, user: &str, step: &Step) ->
     let is_online = sessions
         .any(|it| it.away_since.is_none_or(|since| now < since + grace(it.has_lost_server)))
         || core.presence.is_connected(user);
-    let away = is_online
-        .then(|| storage.user_notes(user).map(|notes| notes.away.clone()).unwrap_or_default());
+    let away =
+        is_online.then(|| storage.user_notes(user).map_or_default(|notes| notes.away.clone()));
     (away, storage.account(user).and_then(|account| account.card_at(step.wall_ms)))
 }
 

@@ -112,11 +112,7 @@ fn page_of<'a>(
     let people = known.map(|(name, account)| Person {
         name: name.clone(),
         display_name: account.display_name.clone(),
-        status: account
-            .card_at(now_ms)
-            .filter(|_| is_told)
-            .map(|it| it.status.clone())
-            .unwrap_or_default(),
+        status: account.card_at(now_ms).filter(|_| is_told).map_or_default(|it| it.status.clone()),
         role: is_told.then_some(account.role),
         restricted: account.is_restricted && (is_told || name == request.user),
         disabled: is_told && account.is_disabled,

@@ -25,7 +25,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         .presence
         .get(session)
         .filter(|it| it.server.as_ref() == Some(&core.config.incarnation));
-    let mut rooms = here.map(|info| info.rooms.clone()).unwrap_or_default();
+    let mut rooms = here.map_or_default(|info| info.rooms.clone());
     core.charge_told(conn, rooms.len(), step);
     core.agenda.note_rejoining(session, step.now);
     for room_id in &rooms {

@@ -178,7 +178,7 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let directory = engine.storage.sites.directory();
     let home = directory.decider(&Class::Person.of(user));
     let site_url: Option<Box<str>> = directory.site(home).map(|site| site.url.as_str().into());
-    let remedy = site_url.as_ref().map(|url| format!("; log in at {url}")).unwrap_or_default();
+    let remedy = site_url.as_ref().map_or_default(|url| format!("; log in at {url}"));
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
     let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
     let text = if let Some(url) = &site_url {

@@ -199,12 +199,7 @@ impl Localiser<'_, '_> {
                 self.files("", &mut [picture], &[], false)
             }
             Value::Rules(rules)
-                if self
-                    .cx
-                    .directory()
-                    .rules(name)
-                    .map(|known| known.dropped)
-                    .unwrap_or_default()
+                if self.cx.directory().rules(name).map_or_default(|known| known.dropped)
                     < rules.dropped
                     && storage.messages.has_room(name) =>
             {

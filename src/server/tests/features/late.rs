@@ -13,7 +13,7 @@ fn set_topic(cluster: &mut TestCluster, client: &End, text: &str) {
 
 fn topic(cluster: &TestCluster) -> String {
     let rules = cluster.node("n3").log_engine().unwrap().storage.rules("lobby").unwrap();
-    rules.topic.as_ref().map(|topic| topic.text.clone()).unwrap_or_default()
+    rules.topic.as_ref().map_or_default(|topic| topic.text.clone())
 }
 
 /// Holds back what `send` makes n1 forward, while the leader's clock moves on by `ms`.

@@ -208,7 +208,7 @@ impl Session {
             None => head["jwk"] = self.public_key(),
         }
         let encoded = |value: &Value| BASE64URL_NOPAD.encode(value.to_string().as_bytes());
-        let (head, payload) = (encoded(&head), payload.map(encoded).unwrap_or_default());
+        let (head, payload) = (encoded(&head), payload.map_or_default(encoded));
         let signature: Signature = self.key.signer.sign(format!("{head}.{payload}").as_bytes());
         let signature = BASE64URL_NOPAD.encode(&signature.to_bytes());
         let body = json!({"protected": head, "payload": payload, "signature": signature});

@@ -169,7 +169,7 @@ impl Attempt {
         let mut attempt = Self {
             name,
             warning,
-            order: open.map(|order| order.url.clone()).unwrap_or_default(),
+            order: open.map_or_default(|order| order.url.clone()),
             authorization: String::new(),
             next: Some((first, leader.now)),
             repeats: Repeats::new(settings.outbound.timeout, settings.outbound.timeout),
@@ -212,7 +212,7 @@ impl Attempt {
                 return;
             }
         }
-        let mut reason = self.warning.take().map(|warning| warning + "; ").unwrap_or_default();
+        let mut reason = self.warning.take().map_or_default(|warning| warning + "; ");
         reason.extend(failure.reason.chars().take(REASON_CHARS_MAX));
         log::warn!("no new certificate for {}: {reason:?}", self.name);
         let pause_ms = failure.pause.unwrap_or_default().as_millis().min(u32::MAX.into());

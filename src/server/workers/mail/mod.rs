@@ -169,7 +169,7 @@ impl Mailer {
             let (accounts, after) = (leader.state.people.accounts(), &self.last_checked);
             let next = accounts.tagged_after(&Tag::CollectedMail, after, ACCOUNTS_PER_TICK);
             let last = next.clone().nth(ACCOUNTS_PER_TICK - 1);
-            self.last_checked = last.map(|(user, _)| user.clone()).unwrap_or_default();
+            self.last_checked = last.map_or_default(|(user, _)| user.clone());
             let wanting = next.filter(|(_, account)| {
                 account.mail.iter().all(|mailbox| !mailbox.owed.contains_key(&Purpose::Unread))
             });
@@ -232,8 +232,7 @@ impl Mailer {
         match leader.unless_unreadable(mail)? {
             _ if leader.now_ms >= letter.until_ms() => {
                 let last = self.schedule.delayed(&queue_of(user, &letter));
-                let last =
-                    last.map(|mail| format!(", after {}", mail.failure.reason)).unwrap_or_default();
+                let last = last.map_or_default(|mail| format!(", after {}", mail.failure.reason));
                 give_up(user, letter, format!("it has waited for too long{last}"), leader);
             }
             _ if !mailbox.is_some_and(|mailbox| mailbox.has_begun(&letter, key, leader.now_ms)) => {

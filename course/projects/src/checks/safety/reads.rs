@@ -141,7 +141,7 @@ impl Read {
         let end = self.after.saturating_add(posts.len());
         LATEST.require(end >= self.position || posts.len() >= 32, || format!(
             "{id} shows {client} a chat that ends{} at position {end}. Position {} was shown or confirmed before that read began.",
-            posts.last().map(|post| format!(" with “{:.20}”", post.text)).unwrap_or_default(),
+            posts.last().map_or_else(String::new, |post| format!(" with “{:.20}”", post.text)),
             self.position
         ))
     }

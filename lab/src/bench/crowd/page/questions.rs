@@ -27,7 +27,7 @@ impl Page {
     pub(super) fn ask(&mut self, letter: char, kind: &str, room: Option<usize>, content: &str) {
         self.session.requests += 1;
         let id = self.session.requests;
-        let room = room.map(|it| format!(r#","room_id":"{}""#, self.rooms[it])).unwrap_or_default();
+        let room = room.map_or_default(|it| format!(r#","room_id":"{}""#, self.rooms[it]));
         let key = if content.is_empty() { "" } else { r#","content":"# };
         let body =
             format!(r#"{{"message_id":"{letter}{id}","type":"{kind}"{room}{key}{content}}}"#);

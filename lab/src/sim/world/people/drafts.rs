@@ -93,7 +93,7 @@ impl World {
         let Person { session, screen, .. } = self.person(host);
         let id = session.next_message_id();
         let answers = parent.map(|it| (it, screen.shown[&it].details.thread.unwrap_or(it)));
-        let tags = parent.map(|it| format!("\u{1}TAGS +draft/reply={it}\u{1}")).unwrap_or_default();
+        let tags = parent.map_or_default(|it| format!("\u{1}TAGS +draft/reply={it}\u{1}"));
         let text = tags + &text_of(&id, 0);
         self.drafting.drafts.insert(id, Draft { answers, ..Draft::default() });
         self.session(host, |session| session.send_message(&text, ROOM, now).1);

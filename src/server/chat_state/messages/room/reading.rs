@@ -245,7 +245,7 @@ impl Room {
         let Some(at) = self.part_of(seq) else { return Ok(Details::default()) };
         let rows = self.rows(at)?;
         let row = rows.iter_from(seq).next().filter(|row| row.seq == seq);
-        let details = row.map(|row| Details::of_bytes(row.details)).unwrap_or_default();
+        let details = row.map_or_default(|row| Details::of_bytes(row.details));
         Ok(Details { thread: details.thread.filter(|root| *root > self.forgotten), ..details })
     }
 

@@ -65,7 +65,7 @@ pub(crate) fn received_until(
     heard_at: Option<Instant>,
     step: &Step,
 ) -> u64 {
-    let silence = heard_at.map(|at| step.now.saturating_duration_since(at)).unwrap_or_default();
+    let silence = heard_at.map_or_default(|at| step.now.saturating_duration_since(at));
     let now_ms = storage.log_time_ms();
     if silence <= core.config.timing.detector.client_heartbeat_after {
         return now_ms;

@@ -90,7 +90,7 @@ fn groups_in<'a>(claims: &'a Value, path: &str) -> Vec<&'a str> {
                 groups.iter().filter(|(_, it)| !matches!(it, Value::Null | Value::Bool(false)));
             held.map(|(name, _)| &**name).collect()
         }
-        claim => claim.map(texts).unwrap_or_default(),
+        claim => claim.map_or_default(texts),
     }
 }
 
