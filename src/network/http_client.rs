@@ -68,7 +68,8 @@ pub(crate) fn config_trusting(
 
 fn proxy_of(given: &HttpProxy) -> Proxy {
     let protocol = if given.has_tls { ProxyProtocol::Https } else { ProxyProtocol::Http };
-    let mut proxy = Proxy::builder(protocol).host(&given.host).port(given.port);
+    // Also for plain HTTP: a proxy that forwards a request may change what was signed.
+    let mut proxy = Proxy::builder(protocol).host(&given.host).port(given.port).force_tunnel(true);
     if let Some((user, password)) = &given.login {
         proxy = proxy.username(user).password(password);
     }
