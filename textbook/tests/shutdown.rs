@@ -2,7 +2,8 @@
 //!
 //! This test counts the threads and the open files of its process, so it is a program of its own.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+// Not `expect`: Clippy reports this lint here only while the textbook is a part of a workspace.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(clippy::disallowed_methods, reason = "it waits for real threads")]
 
 use std::io::{self, Read, Write};

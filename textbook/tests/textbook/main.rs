@@ -1,6 +1,7 @@
 //! The textbook from the outside: against the diagram, as real processes, and at its limits.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+// Not `expect`: Clippy reports this lint here only while the textbook is a part of a workspace.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(clippy::disallowed_methods, reason = "these tests run threads and processes")]
 
 mod chat;
