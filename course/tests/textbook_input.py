@@ -44,8 +44,9 @@ class Input(unittest.TestCase):
         # In a new session, bash takes control of the terminal that is its input.
         shell = subprocess.Popen(["bash", "--norc", "-i"], cwd=FOLDER, env=ENV, stdin=theirs, stdout=theirs, stderr=theirs, start_new_session=True)
         os.close(theirs)
-        self.addCleanup(os.close, self.terminal)
         self.addCleanup(shell.wait)
+        # This ends a shell that has missed the signal, and waits for input.
+        self.addCleanup(os.close, self.terminal)
         # The shell passes this signal on to its jobs.
         self.addCleanup(shell.send_signal, signal.SIGHUP)
 
