@@ -33,6 +33,17 @@ class PageFiles(Case):
             self.servers = self.cluster(["127.0.0.1"])
         return web, self.servers.url()
 
+    @unittest.skipUnless(IS_CHROMIUM, "asks Chromium's DevTools")
+    def test_the_driver_debugs_no_service_worker(self):
+        """With a debugger on the service worker, a reload hangs now and then."""
+        url = self.cluster(["127.0.0.1"]).url()
+        page = self.browser(url)
+        page.wait_until_installed()
+        page.new_tab(url)
+        page.wait_until_installed()
+        targets = page.devtools("Target.getTargets")["targetInfos"]
+        self.assertEqual([target["attached"] for target in targets if target["url"] == url + "service_worker.js"], [False])
+
     def test_a_reload_shows_an_edit_and_a_new_script(self):
         web, url = self.serve(".")
         page = self.browser(url)

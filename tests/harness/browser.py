@@ -100,7 +100,18 @@ class Browser:
             options["goog:chromeOptions"]["args"].append("--blink-settings=primaryPointerType=2,primaryHoverType=1")
             options["goog:chromeOptions"]["mobileEmulation"] = {"deviceMetrics": {"width": 390, "height": 780, "pixelRatio": 1}}
         self.session = "/" + self.call("", {"capabilities": {"alwaysMatch": options}})["sessionId"]
+        self.detach_service_workers()
         return self
+
+    def detach_service_workers(self):
+        """Keeps chromedriver's debugger off the service workers of the current tab, as in a user's browser.
+
+        Chromium can lose a navigation that reaches a debugged worker while a new worker replaces it, as after a change of the language.
+        The tab then loads for ever, and the driver answers no further call.
+        """
+        if IS_CHROMIUM:
+            targets = [{"type": "iframe"}, {"type": "worker"}]
+            self.devtools("Target.setAutoAttach", autoAttach=True, flatten=True, waitForDebuggerOnStart=False, filter=targets)
 
     def quit(self):
         self.call("", method="DELETE")
@@ -225,6 +236,7 @@ class Browser:
 
     def switch(self, tab):
         self.call("/window", {"handle": tab})
+        self.detach_service_workers()
 
     def screenshot(self, name):
         if not SCREENSHOTS or not IS_CHROMIUM:
