@@ -7,7 +7,7 @@ LIST = Path(__file__).with_name("expected.toml")
 
 
 def listed(release, kind):
-    """The names of the `cases` or the `tests` of `release` that are expected to differ."""
+    """The names of the `cases`, `tests` or `racing_tests` of `release` that are expected to differ."""
     entries = tomllib.loads(LIST.read_text())["difference"]
     assert all(entry["reason"].strip() for entry in entries), f"each entry of {LIST.name} needs a reason"
     return {name for entry in entries if release in entry["releases"] for name in entry.get(kind, [])}

@@ -29,6 +29,7 @@ def main(path):
     # A file may have only tests that need another target.
     assert result.testsRun > len(skipped) or module, f"no test of {folder} has run"
     excused = {name for name in expected.listed(release, "tests") if name.startswith(f"{folder}/{module}." if module else f"{folder}/")} - skipped
+    excused |= expected.listed(release, "racing_tests") & failed.keys()
     complaints = expected.complaints(failed, excused)
     print(*complaints, f"{path} of {release}: {result.testsRun} tests, {len(skipped)} skipped, {len(complaints)} unexpected results", sep="\n")
     return bool(complaints)
