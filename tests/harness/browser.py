@@ -172,7 +172,20 @@ class Browser:
         return "/element/" + next(iter(found.values()))
 
     def type(self, selector, keys):
-        self.call(self.element(selector) + "/value", {"text": keys})
+        """Waits until the field takes keys. A dialog covers the page until the server's answer, which can come after the change is shown."""
+
+        def is_typed():
+            element = self.element(selector)
+            try:
+                self.call(element + "/value", {"text": keys})
+            except AssertionError as error:
+                # The driver could not focus the field, so nothing was typed.
+                if "element not interactable" in str(error):
+                    return False
+                raise
+            return True
+
+        until(f"{selector} takes keys", is_typed)
 
     def press(self, keys):
         """Presses `keys` wherever the focus is. Unlike `type`, it does not move the focus first."""
