@@ -171,21 +171,19 @@ class Browser:
         found = self.until(f"{selector} shows", lambda: self.js(VISIBLE_ELEMENT, selector))
         return "/element/" + next(iter(found.values()))
 
+    def tries(self, path, body, harmless_error):
+        """Whether the driver has done the action. `harmless_error` is a refusal after which nothing has happened."""
+        try:
+            self.call(path, body)
+        except AssertionError as error:
+            if harmless_error in str(error):
+                return False
+            raise
+        return True
+
     def type(self, selector, keys):
-        """Waits until the field takes keys. A dialog covers the page until the server's answer, which can come after the change is shown."""
-
-        def is_typed():
-            element = self.element(selector)
-            try:
-                self.call(element + "/value", {"text": keys})
-            except AssertionError as error:
-                # The driver could not focus the field, so nothing was typed.
-                if "element not interactable" in str(error):
-                    return False
-                raise
-            return True
-
-        until(f"{selector} takes keys", is_typed)
+        """Waits until the field takes keys. For example, a dialog may still cover the field while the page already shows the dialog's change."""
+        until(f"{selector} takes keys", lambda: self.tries(self.element(selector) + "/value", {"text": keys}, "element not interactable"))
 
     def press(self, keys):
         """Presses `keys` wherever the focus is. Unlike `type`, it does not move the focus first."""
@@ -210,14 +208,8 @@ class Browser:
         def is_clicked():
             element = self.element(selector)
             self.settle()
-            try:
-                self.call(element + "/click", {})
-            except AssertionError as error:
-                # The page has drawn the element anew, so nothing was clicked.
-                if "stale element" in str(error):
-                    return False
-                raise
-            return True
+            # The page may have drawn the element anew.
+            return self.tries(element + "/click", {}, "stale element")
 
         until(f"{selector} is clicked", is_clicked)
 
