@@ -24,13 +24,19 @@ HOLD = """
     WebSocket.prototype.send = function (data) { data.includes(word) ? held.push(() => send.call(this, data)) : send.call(this, data) };
     Object.assign(window, { held, release() { WebSocket.prototype.send = send; held.forEach((go) => go()) } })"""
 # Between `freeze()` and `thaw()`, the page gets no frames, as in a hidden tab that the browser has frozen.
+# Unlike the timers of such a tab, the page's timers still run, and would give up a server that is silent for 3.5 s.
+# So the page gets an empty frame for each frame that is held back.
 FREEZE = """
     const {send} = WebSocket.prototype;
     WebSocket.prototype.send = function (data) { window.socket = this; send.call(this, data) };
     window.freeze = () => {
         const {onmessage} = socket;
         window.frozen = [];
-        socket.onmessage = (event) => (event.data.includes('HEARTBEAT') ? onmessage(event) : frozen.push(event));
+        socket.onmessage = (event) => {
+            if (event.data.includes('HEARTBEAT')) return onmessage(event);
+            frozen.push(event);
+            onmessage({data: '{}'});
+        };
         window.thaw = (wasVisible) => {
             if (!wasVisible) document.dispatchEvent(new Event('visibilitychange'));
             socket.onmessage = onmessage;
