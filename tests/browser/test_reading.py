@@ -23,9 +23,9 @@ HOLD = """
     const [{send}, held, word] = [WebSocket.prototype, [], arguments[0]];
     WebSocket.prototype.send = function (data) { data.includes(word) ? held.push(() => send.call(this, data)) : send.call(this, data) };
     Object.assign(window, { held, release() { WebSocket.prototype.send = send; held.forEach((go) => go()) } })"""
-# Between `freeze()` and `thaw()`, the page gets no frames, as in a hidden tab that the browser has frozen.
-# Unlike the timers of such a tab, the page's timers still run, and would give up a server that is silent for 3.5 s.
-# So the page gets an empty frame for each frame that is held back.
+# Holds back the server's frames between `freeze()` and `thaw()`, as in a hidden tab that the browser has frozen.
+# The connection must last: heartbeats pass, and the page gets an empty frame for each held frame.
+# Otherwise the page, whose timers still run, would connect anew after 3.5 s of silence.
 FREEZE = """
     const {send} = WebSocket.prototype;
     WebSocket.prototype.send = function (data) { window.socket = this; send.call(this, data) };
