@@ -22,7 +22,7 @@ COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test textbooks-test labs-check textbook-raft-sim handout-check
-.PHONY: textbook-lock submit grade-class class-test downloads-test
+.PHONY: textbook-lock textbook-failover-test submit grade-class class-test downloads-test
 .PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test playground-sim textbook-copy-test
 
 ##@ For students
@@ -109,6 +109,9 @@ textbooks-test: ## run the tests of all four small programs, and of the labs' gr
 
 textbook-copy-test: ## copy textbook/ out of the repository, and run its tests, its lints and its three nodes there
 	$(PYTHON) unittest --verbose course/tests/textbook_copy.py course/tests/textbook_input.py
+
+textbook-failover-test: ## kill and pause the textbook's nodes while three clients write; SEEDS=200 takes six minutes, SEEDS=17-17 repeats one
+	SEEDS=$(if $(filter file,$(origin SEEDS)),200,$(SEEDS)) cargo test --locked --package textbook --test textbook failover:: -- --nocapture
 
 textbook-lock: ## write textbook/Cargo.lock, which only a copy of that folder uses, from the workspace's versions
 	@copy=$$(mktemp -d) && trap 'rm -rf "$$copy"' EXIT && cp -R textbook/Cargo.toml textbook/src textbook/tests Cargo.lock "$$copy" && \

@@ -6,10 +6,17 @@
 //!   client ◀─ CHAT, HEARTBEAT ─────────▶ the host      until one of them leaves or dies
 //! ```
 //!
-//! A client is in one room at a time. For each connection it takes a new id and an empty clock. If
-//! it kept them, one message that died with a server would be a missing cause of all later ones.
+//! A client is in one room at a time, and keeps its id, its clock and the room's messages while it
+//! stays there. So it can *resume* at another server, which may lack what the dead one had:
+//!
+//! ```text
+//!   client ── JOIN_ROOM {alice: 3, bob: 1} ──▶ server   "I have seen or written these"
+//!   client ◀─ SYNC      {alice: 1, bob: 1} ─── server   "I have only these"
+//!   client ── SYNC      alice's second CHAT ─▶ server   it delivers each, and drops a duplicate
+//!   client ── SYNC      alice's third CHAT ──▶ server
+//! ```
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -20,7 +27,8 @@ use crossbeam_channel::{Receiver, Sender, bounded, never};
 use log::debug;
 
 use super::ClientConfig;
-use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType, VectorClock, names};
+use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType};
+use crate::domain::{Room, VectorClock, names};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, TCPConnection, UDPHandler};
 use crate::threads;
@@ -42,14 +50,14 @@ pub struct ChatClient {
     pub username: String,
     /// The connection, while the client is in a room. Rust has no null; `Option` says "maybe".
     pub server_connection: Option<Arc<TCPConnection>>,
-    /// What the client has seen of the room. Each message that it sends carries a copy.
+    /// What the client has seen or written in the room. Each message that it sends carries a copy.
     pub vector_clock: VectorClock,
     /// Sends for the client.
     pub connection_manager: ConnectionManager,
     /// Finds the servers.
     pub udp_handler: UDPHandler,
-    /// The room that the client is in, or last tried to join.
-    pub room_id: String,
+    /// The room that the client is in, or last tried to join. Its history is what the user has seen.
+    pub room: Room,
     /// What the reader thread has received. The channel closes when the connection ends.
     ///
     /// After a disconnect, and before the first connection, it is `never()`: a channel that stays
@@ -57,12 +65,10 @@ pub struct ChatClient {
     pub inbox: Receiver<Message>,
     /// The servers' first discovery port.
     pub discovery_port: u16,
+    /// The user's messages that no server has sent back yet, the oldest first.
+    pub unconfirmed: VecDeque<Message>,
 
     first_server: Option<SocketAddr>,
-    /// The ids of the messages shown so far: each new server sends the whole history again.
-    shown: BTreeSet<String>,
-    /// The user's messages that the server has not yet sent back, the oldest first.
-    unconfirmed: VecDeque<Message>,
 }
 
 impl ChatClient {
@@ -72,18 +78,17 @@ impl ChatClient {
         let udp_handler = UDPHandler::bind(config.ip, 0)?;
         udp_handler.socket.set_read_timeout(Some(RETRY_INTERVAL))?;
         Ok(ChatClient {
-            client_id: config.username.clone(),
+            client_id: new_id(&config.username),
             username: config.username,
             server_connection: None,
             vector_clock: VectorClock::default(),
             connection_manager: ConnectionManager::new()?,
             udp_handler,
-            room_id: config.room_id,
+            room: Room::new(&config.room_id),
             inbox: never(), // A channel that never delivers and never closes.
             discovery_port: config.discovery_port,
-            first_server: config.server,
-            shown: BTreeSet::new(),
             unconfirmed: VecDeque::new(),
+            first_server: config.server,
         })
     }
 
@@ -91,23 +96,22 @@ impl ChatClient {
     pub fn discover_server<T>(&self, port: u16, callback: impl Fn(Directory) -> T) -> Result<T> {
         let body = Discovery::Client;
         let request = Message::with_body(MessageType::Discovery, &self.client_id, &body);
-        // Each request has a port of its own, which late answers to earlier ones cannot reach.
-        let udp_handler = self.udp_handler.on_new_port()?;
-        udp_handler.broadcast(&Message { room_id: self.room_id.clone(), ..request }, port)?;
-        let answer = udp_handler.listen(|msg, _| match msg.body() {
+        // Late answers to earlier requests would name the hosts of that time.
+        self.udp_handler.discard_waiting()?;
+        let request = Message { room_id: self.room.room_id.clone(), ..request };
+        self.udp_handler.broadcast(&request, port)?;
+        let answer = self.udp_handler.listen(|msg, _| match msg.body() {
             Ok(Discovery::Rooms(directory)) => ControlFlow::Break(callback(directory)),
             _ => ControlFlow::Continue(()),
         });
         answer.map_err(|_| io::Error::other("no leader answers; is a server running?").into())
     }
 
-    /// Connects to a server under a new id, and starts the reader thread.
+    /// Connects to a server, and starts the reader thread.
     pub fn start(&mut self, ip: &str, port: u16) -> Result<()> {
         let conn = ConnectionManager::connect_to(ip, port)?;
         conn.socket.set_read_timeout(Some(SERVER_TIMEOUT))?;
         self.server_connection = Some(Arc::clone(&conn));
-        self.client_id = format!("{}#{}", self.username, names::random_id());
-        self.vector_clock = VectorClock::default();
 
         let (to_inbox, inbox) = bounded(INBOX_MAX);
         self.inbox = inbox;
@@ -119,31 +123,21 @@ impl ChatClient {
     /// Ends the present connection, and joins the room at its host. Returns the id of that server.
     ///
     /// It tries many times, because the servers need a moment to replace a dead host.
-    pub fn join_room(&mut self, room_id: &str) -> Result<String> {
-        self.join_room_unless(room_id, || false)
-    }
-
-    /// Like `join_room`, but a failed attempt is the last one if `gives_up` returns true.
     #[expect(clippy::disallowed_methods, reason = "the client has nothing else to do meanwhile")]
-    pub(super) fn join_room_unless(
-        &mut self,
-        room_id: &str,
-        gives_up: impl Fn() -> bool,
-    ) -> Result<String> {
+    pub fn join_room(&mut self, room_id: &str) -> Result<String> {
         names::check_name(room_id)?;
-        if room_id != self.room_id {
-            self.room_id = room_id.to_string();
-            self.shown.clear();
+        if room_id != self.room.room_id {
+            self.room = Room::new(room_id);
+            self.start_anew();
         }
         let mut attempts = 1;
         loop {
-            let error = match self.try_to_join() {
+            let error = match self.connect().and_then(|()| self.ask_to_join()) {
                 Ok(server_id) => return Ok(server_id),
                 Err(error) => error,
             };
             self.disconnect();
-            let is_refusal = matches!(error, Error::Invalid(_));
-            if is_refusal || attempts == ATTEMPTS_MAX || gives_up() {
+            if matches!(error, Error::Invalid(_)) || attempts == ATTEMPTS_MAX {
                 return Err(error);
             }
             thread::sleep(RETRY_INTERVAL);
@@ -151,43 +145,71 @@ impl ChatClient {
         }
     }
 
-    fn try_to_join(&mut self) -> Result<String> {
+    fn connect(&mut self) -> Result<()> {
         self.disconnect();
         if let Some(addr) = self.first_server.take() {
             // The user chose this server, so its failure is final: no other is tried in its place.
             let give_up = |error| Error::Invalid(format!("cannot connect to {addr}: {error}"));
-            self.start(&addr.ip().to_string(), addr.port()).map_err(give_up)?;
-        } else {
-            let choose = |directory: Directory| directory.server_for(&self.room_id).cloned();
-            let host = self.discover_server(self.discovery_port, choose)?;
-            let host = host.ok_or_else(|| io::Error::other("the leader names no server"))?;
-            self.start(&host.ip_address, host.port)?;
+            return self.start(&addr.ip().to_string(), addr.port()).map_err(give_up);
         }
-        self.send(&Message::in_room(MessageType::JoinRoom, &self.client_id, &self.room_id))?;
-        match self.inbox.iter().find(|msg| msg.message_type != MessageType::Heartbeat) {
-            Some(msg) if msg.is_error() => Err(Error::Invalid(msg.content)),
-            Some(confirmation) => Ok(confirmation.sender_id),
-            None => Err(io::Error::other("the server did not answer").into()),
-        }
+        let choose = |directory: Directory| directory.server_for(&self.room.room_id).cloned();
+        let host = self.discover_server(self.discovery_port, choose)?;
+        let host = host.ok_or_else(|| io::Error::other("the leader names no server"))?;
+        self.start(&host.ip_address, host.port)
     }
 
-    /// Leaves the room. Returns the last lines to show: what arrived before the server confirmed.
-    pub fn leave_room(&mut self) -> Vec<String> {
-        let mut lines = Vec::new();
-        let request = Message::in_room(MessageType::LeaveRoom, &self.client_id, &self.room_id);
-        if self.send(&request).is_err() {
-            return lines;
-        }
+    /// Sends JOIN_ROOM, and waits for the confirmation. Returns the server's id.
+    fn ask_to_join(&mut self) -> Result<String> {
+        let request = Message::in_room(MessageType::JoinRoom, &self.client_id, &self.room.room_id);
+        self.send(&Message { vector_clock: self.vector_clock.copy(), ..request })?;
+        let mut needs_sync = !self.vector_clock.timestamps.is_empty();
+        let mut refusal = None;
         while let Ok(msg) = self.inbox.recv() {
-            if msg.message_type == MessageType::LeaveRoom {
-                self.disconnect();
-                return lines;
+            match msg.message_type {
+                MessageType::Sync => {
+                    self.send_missing(&msg.vector_clock)?;
+                    needs_sync = false;
+                }
+                // A server that cannot resume, such as an unfinished one of a student, would refuse
+                // every stamp that counts a message which it lacks.
+                MessageType::JoinRoom if needs_sync => {
+                    self.start_anew();
+                    return Err(io::Error::other("the server cannot resume").into());
+                }
+                MessageType::JoinRoom => return Ok(msg.sender_id),
+                MessageType::Chat if msg.is_error() => refusal = Some(msg.content),
+                // The connection outlives the refusal, so the refusal concerns the room.
+                MessageType::Heartbeat if let Some(reason) = refusal.take() => {
+                    return Err(Error::Invalid(reason));
+                }
+                _ => {}
             }
-            lines.extend(self.receive_message(msg));
         }
-        self.disconnect();
-        lines.push("! the server is gone; your last messages may be lost".to_string());
-        lines
+        // The server may be dead. Or it has not yet noticed the end of this client's old connection.
+        Err(io::Error::other(refusal.unwrap_or("the server did not answer".into())).into())
+    }
+
+    /// Sends the messages that a server with this clock lacks, causes first.
+    fn send_missing(&self, server_clock: &VectorClock) -> Result<()> {
+        let known = self.room.message_history.iter().chain(&self.unconfirmed);
+        for chat in known.filter(|chat| !chat.is_counted_in(server_clock)) {
+            let sync = Message::in_room(MessageType::Sync, &self.client_id, &chat.room_id);
+            self.send(&Message { content: chat.serialize(), ..sync })?;
+        }
+        Ok(())
+    }
+
+    /// An empty clock needs a new id: the stamps of the old id must never be used twice.
+    fn start_anew(&mut self) {
+        self.client_id = new_id(&self.username);
+        self.vector_clock = VectorClock::default();
+    }
+
+    /// Asks to leave the room. The server's confirmation ends the connection.
+    pub fn leave_room(&self) {
+        let request = Message::in_room(MessageType::LeaveRoom, &self.client_id, &self.room.room_id);
+        // This fails only if the client is in no room.
+        let _ = self.send(&request);
     }
 
     /// Stamps a text with all that the user has seen, and sends it. It is shown when it comes back.
@@ -205,23 +227,26 @@ impl ChatClient {
         Ok(())
     }
 
-    /// Returns the texts that were sent but have not come back, and forgets them.
-    pub(super) fn take_unconfirmed(&mut self) -> Vec<String> {
-        self.unconfirmed.drain(..).map(|msg| msg.content).collect()
-    }
-
     /// Takes a message from the inbox. Returns the line that the user should see, if any.
     pub fn receive_message(&mut self, msg: Message) -> Option<String> {
         match msg.message_type {
             MessageType::Chat if msg.is_error() => Some(format!("! {}", msg.content)),
             MessageType::Chat => {
                 self.vector_clock.merge(&msg.vector_clock);
-                if msg.sender_id == self.client_id {
-                    self.confirm(&msg.message_id);
+                // The protocol has no acknowledgement. But a message that comes back has arrived.
+                self.unconfirmed.pop_front_if(|own| own.message_id == msg.message_id);
+                // Each new server sends the whole history again.
+                if self.room.has_delivered(&msg) {
+                    return None;
                 }
                 let (author, _) = msg.sender_id.rsplit_once('#').unwrap_or((&msg.sender_id, ""));
-                let is_new = self.shown.insert(msg.message_id);
-                is_new.then(|| format!("{author}: {}", msg.content))
+                let line = format!("{author}: {}", msg.content);
+                self.room.add_message(msg);
+                Some(line)
+            }
+            MessageType::LeaveRoom => {
+                self.disconnect();
+                None
             }
             MessageType::Heartbeat => {
                 let body = Heartbeat::of_client();
@@ -229,13 +254,6 @@ impl ChatClient {
                 self.send(&answer).err().map(|error| format!("! {error}"))
             }
             _ => None,
-        }
-    }
-
-    /// The protocol has no acknowledgement. But a message that comes back has reached the server.
-    fn confirm(&mut self, message_id: &str) {
-        if let Some(index) = self.unconfirmed.iter().position(|msg| msg.message_id == message_id) {
-            self.unconfirmed.remove(index);
         }
     }
 
@@ -255,6 +273,10 @@ impl ChatClient {
         // The old channel is about to close, which would look like the server's death.
         self.inbox = never();
     }
+}
+
+fn new_id(username: &str) -> String {
+    format!("{username}#{}", names::random_id())
 }
 
 /// The client's `reader` thread. Each connection has its own.
@@ -298,6 +320,59 @@ pub(super) mod tests {
         bob.send_message("Yes!", "lobby").unwrap();
         let order = question.vector_clock.compare(&from_bob.receive().unwrap().vector_clock);
         assert_eq!(order, Some(std::cmp::Ordering::Less));
+    }
+
+    /// Joins at a server that answers with `answers`, and then closes the connection.
+    fn join(
+        client: &mut ChatClient,
+        server: &TCPConnection,
+        answers: &[Message],
+    ) -> Result<String> {
+        answers.iter().for_each(|msg| server.send(msg).unwrap());
+        server.socket.shutdown(std::net::Shutdown::Write).unwrap();
+        client.ask_to_join()
+    }
+
+    #[test]
+    fn a_resuming_client_sends_only_what_the_server_lacks_and_causes_first() {
+        let ((mut alice, server), (mut bob, from_bob)) = (connected("alice"), connected("bob"));
+        for text in ["one", "two"] {
+            bob.send_message(text, "lobby").unwrap();
+            alice.receive_message(from_bob.receive().unwrap());
+        }
+        alice.send_message("three", "lobby").unwrap();
+        let (three, id) = (server.receive().unwrap(), alice.client_id.clone());
+
+        let mut sync = Message::in_room(MessageType::Sync, "n2", "lobby");
+        sync.vector_clock.increment(&bob.client_id);
+        let confirmation = Message::in_room(MessageType::JoinRoom, "n2", "lobby");
+        assert_eq!(join(&mut alice, &server, &[sync, confirmation]).unwrap(), "n2");
+        assert_eq!(server.receive().unwrap().vector_clock, three.vector_clock);
+        let resent = || server.receive().unwrap().body::<Message>().unwrap();
+        assert_eq!((resent().content.as_str(), resent()), ("two", three));
+        assert_eq!(alice.client_id, id);
+    }
+
+    #[test]
+    fn at_a_server_that_cannot_resume_the_client_starts_anew() {
+        let (mut alice, server) = connected("alice");
+        alice.send_message("Lunch?", "lobby").unwrap();
+        let (id, confirmation) =
+            (alice.client_id.clone(), Message::new(MessageType::JoinRoom, "n2"));
+        assert!(matches!(join(&mut alice, &server, &[confirmation]), Err(Error::Io(_))));
+        assert!(alice.client_id != id && alice.vector_clock.timestamps.is_empty());
+    }
+
+    #[test]
+    fn a_refusal_is_final_only_if_the_connection_stays_open() {
+        let refusal = Message::error("n2", &Error::Invalid("no".into()));
+        let answers = [refusal, Message::new(MessageType::Heartbeat, "n2")];
+        for (count, is_final) in [(1, false), (2, true)] {
+            let (mut alice, server) = connected("alice");
+            let error = join(&mut alice, &server, &answers[..count]).unwrap_err();
+            assert_eq!(matches!(error, Error::Invalid(_)), is_final);
+            assert_eq!(error.to_string(), "no");
+        }
     }
 
     #[test]

@@ -2,13 +2,12 @@
 
 use std::io::{self, Write};
 
-use crossbeam_channel::select;
+use crossbeam_channel::{Receiver, select};
 
 use super::ChatClient;
-use super::keyboard::{Input, Keyboard, parse};
+use super::keyboard::{self, Input, parse};
 use crate::domain::{Message, names};
 use crate::error::{Error, Result};
-use crate::terminal;
 
 const HELP: &str = "type a message, or /join ROOM, /rooms, /quit";
 
@@ -18,33 +17,31 @@ const HELP: &str = "type a message, or /join ROOM, /rooms, /quit";
 /// * Locks: nothing. No other thread uses the [`ChatClient`].
 /// * Ends: when the user quits, the input ends, or no server is left.
 pub fn run(client: ChatClient) -> Result<()> {
-    let keyboard = Keyboard::start(terminal::lines())?;
-    Console { client, keyboard, screen: io::stdout() }.run()
+    Console { client, keyboard: keyboard::start()?, screen: io::stdout() }.run()
 }
 
 /// All that the main thread owns. A test puts a `Vec<u8>` in the place of the screen.
 struct Console<W> {
     client: ChatClient,
-    keyboard: Keyboard,
+    keyboard: Receiver<String>,
     screen: W,
 }
 
 impl<W: Write> Console<W> {
     fn run(&mut self) -> Result<()> {
-        let Err(error) = self.chat() else {
-            return Ok(());
-        };
+        let result = self.chat();
+        self.report_unconfirmed(|_| true)?;
         // No server was found, a server has refused the client, or the screen cannot be written.
-        // A search that the user has called off also ends in an `Error::Io`, but is no failure.
-        let user_gave_up = matches!(error, Error::Io(_)) && self.keyboard.ends_the_search();
-        self.report_unsent()?;
-        if user_gave_up { Ok(()) } else { Err(error) }
+        if result.is_err() {
+            self.report_unsent()?;
+        }
+        result
     }
 
     /// The main loop. Receiving from a channel fails when the thread at its other end has ended.
     fn chat(&mut self) -> Result<()> {
         self.show(&format!("* looking for a server, as {}", self.client.username))?;
-        self.find_server()?;
+        self.join(&self.client.room.room_id.clone())?;
         self.show(&format!("* {HELP}"))?;
         loop {
             select! {
@@ -52,7 +49,7 @@ impl<W: Write> Console<W> {
                     Ok(msg) => self.show_message(msg)?,
                     Err(_) => self.fail_over()?,
                 },
-                recv(self.keyboard.lines) -> typed => {
+                recv(self.keyboard) -> typed => {
                     let input = match &typed {
                         Ok(line) => parse(line),
                         Err(_) => Input::Quit,
@@ -60,74 +57,77 @@ impl<W: Write> Console<W> {
                     if input == Input::Quit {
                         return self.leave();
                     }
-                    if let Err(error) = self.obey(input) {
-                        self.show(&format!("! {error}"))?;
-                    }
+                    self.obey(input)?;
                 }
             }
         }
     }
 
+    /// A command that fails is shown, and the chat goes on.
     fn obey(&mut self, input: Input) -> Result<()> {
-        match input {
+        let result = match input {
             Input::Say(text) => {
-                let room_id = self.client.room_id.clone();
+                let room_id = self.client.room.room_id.clone();
                 self.client.send_message(text, &room_id)
             }
-            Input::Join(room_id) => self.change_room(room_id),
+            Input::Join(room_id) if let Err(error) = names::check_name(room_id) => Err(error),
+            Input::Join(room_id) => {
+                self.leave()?;
+                let no_room = |error| Error::Invalid(format!("you are now in no room: {error}"));
+                self.join(room_id).map_err(no_room)
+            }
             Input::Rooms => self.show_rooms(),
-            Input::Unknown => Err(Error::Invalid(HELP.into())),
+            Input::Unknown => Err(Error::Invalid(format!("{HELP}; //text sends /text"))),
             Input::Quit | Input::Nothing => Ok(()),
-        }
+        };
+        result.or_else(|error| self.show(&format!("! {error}")))
     }
 
-    /// Joins the client's room at its host. Lines that are typed meanwhile wait in their channel.
-    fn find_server(&mut self) -> Result<()> {
-        let room_id = self.client.room_id.clone();
-        let gives_up = || self.keyboard.ends_the_search();
-        let server_id = self.client.join_room_unless(&room_id, gives_up)?;
-        self.show(&format!("* you are in {room_id}, on {server_id}"))
+    /// Joins a room at its host. Lines that are typed meanwhile wait in their channel.
+    fn join(&mut self, room_id: &str) -> Result<()> {
+        let server_id = self.client.join_room(room_id)?;
+        self.show(&format!("* you are in {room_id}, on {server_id}"))?;
+        // A client that has had to take a new id cannot send the messages of its old id again.
+        let id = self.client.client_id.clone();
+        self.report_unconfirmed(|msg| msg.sender_id != id)
     }
 
-    /// Moves to another server, after the connection has ended or fallen silent.
+    /// Resumes at the room's host, after the connection has ended or fallen silent. The client
+    /// cannot tell why: a server also ends the connection of a client that was suspended.
     fn fail_over(&mut self) -> Result<()> {
-        self.show("* the server is gone; looking for another")?;
-        self.report_unconfirmed()?;
-        self.find_server()
+        self.show("* the server is gone, or has dropped this client; looking for another")?;
+        self.join(&self.client.room.room_id.clone())
     }
 
-    fn change_room(&mut self, room_id: &str) -> Result<()> {
-        names::check_name(room_id)?;
-        self.leave()?;
-        match self.client.join_room(room_id) {
-            Ok(server_id) => self.show(&format!("* you are in {room_id}, on {server_id}")),
-            Err(error) => Err(Error::Invalid(format!("you are now in no room: {error}"))),
-        }
-    }
-
+    /// Leaves the room. The server confirms that only after it has sent the user's messages back.
     fn leave(&mut self) -> Result<()> {
-        for line in self.client.leave_room() {
-            self.show(&line)?;
-        }
-        self.report_unconfirmed()
-    }
-
-    /// Names the texts that were sent, but have not come back.
-    ///
-    /// The client cannot tell whether such a text or only its echo was lost. Sending it again could
-    /// show it twice, so the user decides.
-    fn report_unconfirmed(&mut self) -> Result<()> {
-        for text in self.client.take_unconfirmed() {
-            self.show(&format!("! this may not have arrived: {text}"))?;
+        self.client.leave_room();
+        // The confirmation ends the connection.
+        while self.client.server_connection.is_some() {
+            match self.client.inbox.recv() {
+                Ok(msg) => self.show_message(msg)?,
+                Err(_) if self.client.unconfirmed.is_empty() => break,
+                Err(_) => {
+                    self.fail_over()?;
+                    self.client.leave_room();
+                }
+            }
         }
         Ok(())
     }
 
-    /// Names the texts that still wait for a server when the client ends.
+    /// Names and forgets the oldest messages that have not come back, as long as `is_given_up`.
+    fn report_unconfirmed(&mut self, is_given_up: impl Fn(&Message) -> bool) -> Result<()> {
+        while let Some(msg) = self.client.unconfirmed.pop_front_if(|msg| is_given_up(msg)) {
+            self.show(&format!("! this may not have arrived: {}", msg.content))?;
+        }
+        Ok(())
+    }
+
+    /// Names the texts that still wait for a server.
     fn report_unsent(&mut self) -> Result<()> {
         // Only those that wait now: an endless input would refill the channel for ever.
-        let count = self.keyboard.lines.len();
-        let waiting: Vec<String> = self.keyboard.lines.try_iter().take(count).collect();
+        let waiting: Vec<String> = self.keyboard.try_iter().take(self.keyboard.len()).collect();
         for line in waiting {
             if let Input::Say(text) = parse(&line) {
                 self.show(&format!("! this was not sent: {text}"))?;
@@ -162,13 +162,14 @@ impl<W: Write> Console<W> {
 mod tests {
     use super::*;
     use crate::client::chat_client::tests::connected;
-    use crate::client::keyboard::tests::ended;
     use crate::network::TCPConnection;
 
     /// alice's console with `typed` in its channel, and the server's end of her connection.
-    fn console(typed: &'static str) -> (Console<Vec<u8>>, TCPConnection) {
+    fn console(typed: &str) -> (Console<Vec<u8>>, TCPConnection) {
         let (client, server) = connected("alice");
-        (Console { client, keyboard: ended(typed), screen: Vec::new() }, server)
+        let (sender, keyboard) = crossbeam_channel::unbounded();
+        typed.lines().for_each(|line| sender.send(line.to_string()).unwrap());
+        (Console { client, keyboard, screen: Vec::new() }, server)
     }
 
     fn screen(console: &Console<Vec<u8>>) -> Vec<&str> {
@@ -176,17 +177,15 @@ mod tests {
     }
 
     #[test]
-    fn leaving_a_dead_server_names_each_text_that_has_not_come_back() {
+    fn only_texts_that_have_not_come_back_are_named() {
         let (mut console, server) = console("");
         for text in ["Lunch?", "At noon?", "Outside?"] {
             console.obey(Input::Say(text)).unwrap();
         }
         console.show_message(server.receive().unwrap()).unwrap();
-        server.close();
-        console.leave().unwrap();
+        console.report_unconfirmed(|_| true).unwrap();
         let expected = [
             "alice: Lunch?",
-            "! the server is gone; your last messages may be lost",
             "! this may not have arrived: At noon?",
             "! this may not have arrived: Outside?",
         ];
@@ -203,7 +202,8 @@ mod tests {
     #[test]
     fn a_bad_name_of_a_room_does_not_cost_the_present_room() {
         let (mut console, _server) = console("");
-        console.obey(Input::Join("bell\x07")).unwrap_err();
+        console.obey(Input::Join("bell\x07")).unwrap();
+        assert!(screen(&console)[0].starts_with("! a name must be"));
         assert!(console.client.server_connection.is_some());
     }
 }

@@ -23,7 +23,7 @@ pub struct Message {
     /// A user's text, or JSON whose form depends on the type.
     #[serde(default)]
     pub content: String,
-    /// In a CHAT and a SYNC: what the sender had seen of the room.
+    /// In a CHAT, a JOIN_ROOM and a server's SYNC: what the sender had seen of the room.
     #[serde(default)]
     pub vector_clock: VectorClock,
 }
@@ -64,6 +64,11 @@ impl Message {
     /// Whether [`Message::error`] made this message.
     pub fn is_error(&self) -> bool {
         self.message_type == MessageType::Chat && self.room_id.is_empty()
+    }
+
+    /// Whether the owner of `clock` has this CHAT already.
+    pub fn is_counted_in(&self, clock: &VectorClock) -> bool {
+        self.vector_clock.get(&self.sender_id) <= clock.get(&self.sender_id)
     }
 
     /// The message as JSON.

@@ -22,7 +22,8 @@ pub enum MessageType {
     Election,
     /// A sign of life. The content is a [`Heartbeat`](super::Heartbeat).
     Heartbeat,
-    /// A server shows its clock of a room, and so asks for the messages that it lacks.
+    /// A server shows its clock of a room, and so asks for the messages that it lacks. A client
+    /// answers with one SYNC for each of those, whose content is the CHAT.
     Sync,
     /// The room has a new host. The content is the host's id.
     MetadataUpdate,

@@ -1,4 +1,4 @@
-//! A chat room, as one server holds it.
+//! A chat room, as one server or client holds it.
 //!
 //! Every server has a replica of every room, so a room outlives any one server.
 
@@ -64,7 +64,8 @@ impl Room {
         if !self.has_client(&msg.sender_id) {
             return Err(Error::Invalid(format!("join {} first", self.room_id)));
         }
-        // A client has seen only what this replica has delivered, so its message cannot be early.
+        // A client has seen only what this replica has delivered, or has brought the rest along when
+        // it resumed. So its message cannot be early.
         if !self.vector_clock.is_causally_ready(&msg.vector_clock, &msg.sender_id) {
             return Err(Error::Invalid(format!("the clock must follow {}", self.vector_clock)));
         }
@@ -86,9 +87,7 @@ impl Room {
 
     /// The messages that the owner of `clock` has not seen, causes first.
     pub fn messages_after(&self, clock: &VectorClock) -> impl Iterator<Item = &Message> {
-        let is_new =
-            |msg: &&Message| msg.vector_clock.get(&msg.sender_id) > clock.get(&msg.sender_id);
-        self.message_history.iter().filter(is_new)
+        self.message_history.iter().filter(|msg| !msg.is_counted_in(clock))
     }
 }
 

@@ -9,6 +9,7 @@
 //! blocked write there would stop all its threads. So it only queues, and one more thread writes.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::{IpAddr, TcpStream};
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -94,7 +95,9 @@ impl ConnectionManager {
     /// Records who is at the other end of `conn`. An id can have only one connection.
     pub fn add(&mut self, id: &str, node_type: NodeType, conn: &Arc<TCPConnection>) -> Result<()> {
         if self.connection(id).is_some() {
-            return Err(Error::Invalid(format!("{id} is connected already")));
+            // Usually the reader of the old connection is about to notice its end. So this is no
+            // `Error::Invalid`: the next attempt may succeed.
+            return Err(io::Error::other(format!("{id} is connected already")).into());
         }
         let connections = match node_type {
             NodeType::Server => &mut self.active_connections_peer_to_peer,

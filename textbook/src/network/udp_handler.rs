@@ -50,12 +50,14 @@ impl UDPHandler {
         Ok(UDPHandler { socket, broadcast_ip })
     }
 
-    /// A socket like this one, on any free port.
-    pub(crate) fn on_new_port(&self) -> Result<UDPHandler> {
-        let socket = UdpSocket::bind((self.socket.local_addr()?.ip(), 0))?;
-        socket.set_broadcast(true)?;
-        socket.set_read_timeout(self.socket.read_timeout()?)?;
-        Ok(UDPHandler { socket, broadcast_ip: self.broadcast_ip })
+    /// Drops the datagrams that have arrived but were not read.
+    pub fn discard_waiting(&self) -> Result<()> {
+        let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
+        self.socket.set_nonblocking(true)?;
+        // Windows reports earlier datagrams to unused ports here, between those that have arrived.
+        let is_reset = |error: io::Error| error.kind() == ErrorKind::ConnectionReset;
+        while self.socket.recv_from(&mut buffer).err().is_none_or(is_reset) {}
+        Ok(self.socket.set_nonblocking(false)?)
     }
 
     /// Sends `msg` to every discovery port from `port` on.

@@ -94,17 +94,20 @@ impl CausalMulticastHandler {
 
     /// Asks for what this replica lacks. The host asks everybody; the others ask the host.
     pub fn send_sync(&self, room: &Room, cm: &impl Transport) {
-        let sync = Message {
-            vector_clock: room.vector_clock.copy(),
-            ..Message::in_room(MessageType::Sync, &self.node, &room.room_id)
-        };
+        let sync = self.construct_sync(room);
         match &room.host {
             Some(host) if *host != self.node => cm.send_to_node(host, &sync),
             _ => cm.broadcast_to_all(&sync),
         }
     }
 
-    /// Answers a SYNC.
+    /// A SYNC that shows the room's clock.
+    pub fn construct_sync(&self, room: &Room) -> Message {
+        let sync = Message::in_room(MessageType::Sync, &self.node, &room.room_id);
+        Message { vector_clock: room.vector_clock.copy(), ..sync }
+    }
+
+    /// Answers another server's SYNC.
     pub fn handle_sync(sync: &Message, room: &Room, cm: &impl Transport) {
         for msg in room.messages_after(&sync.vector_clock).take(SYNC_BATCH_MAX) {
             cm.send_to_node(&sync.sender_id, msg);

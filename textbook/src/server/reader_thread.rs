@@ -11,7 +11,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use log::{info, warn};
+use log::{debug, info, warn};
 
 use super::{ServerNode, SharedNode, SlowLink};
 use crate::domain::{Message, MessageType, NodeType};
@@ -28,11 +28,14 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// * Ends: with its connection. The other side may close that, and so may the `timeout-checker`,
 ///   the `sender` after a failed write, or a stop. If bad input ends it, the other side is told why.
 pub(super) fn run(node: &SharedNode, conn: &Arc<TCPConnection>) {
-    if let Err(error @ Error::Invalid(_)) = serve(node, conn) {
-        warn!("closing a connection: {error}");
-        let node = node.lock();
-        // The queue becomes the last owner, so the socket closes just after this message has left.
-        node.connection_manager.send(conn, &Message::error(&node.server_id, &error));
+    match serve(node, conn) {
+        Err(error @ Error::Invalid(_)) => {
+            warn!("closing a connection: {error}");
+            let node = node.lock();
+            // The queue becomes the last owner, so the socket closes just after this message has left.
+            node.connection_manager.send(conn, &Message::error(&node.server_id, &error));
+        }
+        end => debug!("a connection has ended: {end:?}"),
     }
 }
 

@@ -469,6 +469,7 @@ impl ServerNode {
             // The CHAT above may be forwarded. All messages below must come from their author.
             _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),
             (Client, MessageType::Chat) => self.handle_new_chat(msg)?,
+            (Client, MessageType::Sync) => self.handle_resent_chat(&msg)?,
             (Client, MessageType::JoinRoom) => self.handle_join_room(&msg)?,
             (Client, MessageType::LeaveRoom) => self.handle_leave_room(&msg),
             (_, MessageType::Heartbeat) => self.handle_heartbeat(from, msg.body()?, now),
@@ -542,8 +543,14 @@ impl ServerNode {
     /// client gets any new message of the room only after the whole history.
     fn handle_join_room(&mut self, msg: &Message) -> Result<()> {
         self.create_room(&msg.room_id)?.add_client(&msg.sender_id);
+        let room = &self.managed_rooms[&msg.room_id];
+        // A client with a clock resumes. It may have messages that died with its previous server.
+        if !msg.vector_clock.timestamps.is_empty() {
+            let sync = self.causal_multicast_handler.construct_sync(room);
+            self.connection_manager.send_to_node(&msg.sender_id, &sync);
+        }
         self.confirm(msg);
-        for chat in &self.managed_rooms[&msg.room_id].message_history {
+        for chat in &room.message_history {
             self.connection_manager.send_to_node(&msg.sender_id, chat);
         }
         Ok(())
@@ -567,6 +574,19 @@ impl ServerNode {
         };
         room.check_new_message(&msg)?;
         self.handle_chat(msg)
+    }
+
+    /// Takes a CHAT of any author from a client that resumes. Another server may have been quicker,
+    /// so a duplicate is no error here.
+    fn handle_resent_chat(&mut self, sync: &Message) -> Result<()> {
+        let chat = Message::deserialize(&sync.content)?;
+        let room = self.managed_rooms.get(&chat.room_id);
+        let is_member = room.is_some_and(|room| room.has_client(&sync.sender_id));
+        if chat.message_type != MessageType::Chat || !is_member {
+            return Err(Error::Invalid("a SYNC must hold a CHAT of your room".into()));
+        }
+        names::check_text(&chat.content)?;
+        self.handle_chat(chat)
     }
 
     fn handle_chat(&mut self, msg: Message) -> Result<()> {

@@ -67,17 +67,69 @@ fn a_server_that_dies_in_silence_is_replaced_and_its_last_message_reaches_all() 
 }
 
 #[test]
-fn a_line_that_is_typed_into_a_partition_is_named() {
+fn a_line_that_is_typed_into_a_partition_arrives_once_and_in_order() {
     let cluster = Cluster::start(&["n1", "n2"]);
     let mut alice = cluster.client("alice", Some("n1"));
-    alice.say("Lunch?");
-    alice.sees("alice: Lunch?");
+    let mut bob = cluster.client("bob", None);
     cluster.links.set("alice", "n1", Link::Delayed);
-    alice.say("At noon?");
+    alice.say("First.");
     alice.sees("you are in lobby, on n2");
-    alice.say("Hello again.");
-    let chat = ["alice: Lunch?", "! this may not have arrived: At noon?", "alice: Hello again."];
-    assert_eq!(alice.chat_until("again."), chat);
+    alice.say("Second.");
+    bob.sees("alice: Second.");
+
+    // Now n1 gets the first copy of the first line.
+    cluster.links.set("alice", "n1", Link::Open);
+    let mut carol = cluster.client("carol", Some("n1"));
+    carol.sees("alice: Second.");
+    carol.say("Third.");
+    for client in [&mut alice, &mut bob, &mut carol] {
+        assert_eq!(
+            client.chat_until("Third."),
+            ["alice: First.", "alice: Second.", "carol: Third."]
+        );
+    }
+}
+
+#[test]
+fn a_reader_saves_a_line_that_only_the_dead_server_had() {
+    let mut cluster = Cluster::start(&["n1", "n2"]);
+    let (mut alice, mut bob) = (cluster.client("alice", None), cluster.client("bob", None));
+    cluster.links.set("n1", "n2", Link::Delayed);
+    alice.say("The exam is today.");
+    bob.sees("alice: The exam is today.");
+    assert!(alice.finish());
+    cluster.kill("n2");
+    cluster.links.set("n1", "n2", Link::Cut);
+
+    bob.sees("you are in lobby, on n1");
+    bob.say("Good luck!");
+    let chat = cluster.client("carol", None).chat_until("luck!");
+    assert_eq!(chat, ["alice: The exam is today.", "bob: Good luck!"]);
+}
+
+#[test]
+fn a_client_waits_until_its_server_has_given_up_the_old_connection() {
+    let mut cluster = Cluster::start(&["n1"]);
+    let mut alice = cluster.client("alice", None);
+    alice.say("First.");
+    alice.sees("alice: First.");
+    // Only alice learns that the connection has ended, and n1 waits for its timeout.
+    cluster.links.set("alice", "n1", Link::HalfCut);
+    alice.sees("the server is gone");
+    alice.say("Second.");
+    assert_eq!(alice.chat_until("Second."), ["alice: First.", "alice: Second."]);
+    cluster.server("n1").process.sees("has been silent");
+}
+
+#[test]
+fn quit_waits_until_the_last_line_has_reached_a_live_server() {
+    let cluster = Cluster::start(&["n1", "n2"]);
+    let mut alice = cluster.client("alice", Some("n1"));
+    cluster.links.set("alice", "n1", Link::Delayed);
+    alice.say("Bye.\n/quit");
+    assert!(alice.finish());
+    assert_eq!(alice.chat_until("Bye."), ["alice: Bye."]);
+    cluster.client("bob", None).sees("alice: Bye.");
 }
 
 #[test]
@@ -137,23 +189,6 @@ fn bad_input_gets_an_error_and_the_chat_goes_on() {
     assert!(!second.finish());
 }
 
-/// A client that searches in vain ends with an error, so success shows that `/quit` ended the search.
-#[test]
-fn quit_ends_the_search_for_a_server() {
-    let mut cluster = Cluster::start(&["n1"]);
-    let mut alice = cluster.client("alice", None);
-    cluster.kill("n1");
-    alice.sees("looking for another");
-    alice.say("Anybody there?");
-    alice.say("/quit");
-    let mut bob =
-        Process::start(&format!("client bob --discovery-port {}", cluster.discovery_port));
-    bob.say("/quit");
-    assert!(bob.finish());
-    assert!(alice.ends_by_itself());
-    alice.sees("! this was not sent: Anybody there?");
-}
-
 #[test]
 fn a_script_that_ends_with_quit_waits_for_a_server() {
     let mut cluster = Cluster::start(&["n1"]);
@@ -174,16 +209,6 @@ fn a_script_that_ends_with_quit_waits_for_a_server() {
     cluster.start_server("n1");
     script.sees("alice: Lunch?");
     assert!(script.finish());
-}
-
-#[test]
-fn an_arrow_key_does_not_cost_the_line() {
-    let cluster = Cluster::start(&["n1"]);
-    let mut alice = cluster.client("alice", None);
-    // Up alone. Then left, right as some terminals send it, ctrl-left, delete and escape.
-    alice.say("\x1b[A");
-    alice.say("Lunch\x1b[D\x1bOC at\x1b[1;5D\x1b[3~ [Ol\u{e9}]\x1b?");
-    assert_eq!(alice.chat_until("Lunch"), ["alice: Lunch at [Ol\u{e9}]?"]);
 }
 
 #[test]

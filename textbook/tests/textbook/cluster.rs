@@ -65,6 +65,13 @@ impl Process {
         self.lines.iter().filter(|line| !line.starts_with('*')).cloned().collect()
     }
 
+    /// Sends `STOP`, as ctrl-z does, or `CONT`, as `fg` does.
+    #[cfg(unix)]
+    pub(crate) fn signal(&self, name: &str) {
+        let kill = format!("kill -{name} {}", self.child.id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+    }
+
     pub(crate) fn close_input(&mut self) {
         self.child.stdin = None;
     }
@@ -120,21 +127,20 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts the servers, and waits until all of them follow the last.
     pub(crate) fn start(ids: &[&str]) -> Cluster {
+        let mut cluster = Cluster::without_servers();
+        ids.iter().for_each(|id| cluster.start_server(id));
+        cluster.agrees_on(&format!("{} leads {}", ids[ids.len() - 1], ids.join(" ")));
+        cluster
+    }
+
+    pub(crate) fn without_servers() -> Cluster {
         // Below the ports that the system hands out, so that a port stays free until its server starts.
         let random_port = || 10_000 + u16::from_str_radix(&random_id()[..4], 16).unwrap() % 20_000;
         let (discovery_port, spare_ports) = iter::repeat_with(random_port)
             .map(|first| (first, hold_free_ports(first)))
             .find(|(_, ports)| ports.len() == usize::from(UDPHandler::PORT_COUNT))
             .unwrap();
-        let mut cluster = Cluster {
-            links: Arc::default(),
-            discovery_port,
-            servers: BTreeMap::new(),
-            spare_ports,
-        };
-        ids.iter().for_each(|id| cluster.start_server(id));
-        cluster.agrees_on(&format!("{} leads {}", ids[ids.len() - 1], ids.join(" ")));
-        cluster
+        Cluster { links: Arc::default(), discovery_port, servers: BTreeMap::new(), spare_ports }
     }
 
     pub(crate) fn start_server(&mut self, id: &str) {
@@ -144,20 +150,24 @@ impl Cluster {
     pub(crate) fn start_server_with(&mut self, id: &str, options: &str) {
         let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
         let public_addr = proxy.local_addr().unwrap();
-        self.spare_ports.pop();
-        let options = format!(
-            "--discovery-port {} --public-port {} {options}",
-            self.discovery_port,
-            public_addr.port()
-        );
-        // A process that another test is just starting can hold a copy of the freed socket for a moment.
-        let mut attempts = (0..100).map(|_| Process::start(&format!("server {id} {options}")));
-        let has_port =
-            |mut process: Process| (!process.sees("").contains("no UDP port")).then_some(process);
-        let mut process = attempts.find_map(has_port).unwrap();
-        let addr = process.sees("listens on").rsplit(' ').next().unwrap().parse().unwrap();
+        let server = self.launch(id, &format!("--public-port {} {options}", public_addr.port()));
+        server.public_addr = public_addr;
+        let addr = server.addr;
         self.links.start_proxy(proxy, id, addr);
-        self.servers.insert(id.to_string(), Server { process, addr, public_addr });
+    }
+
+    /// Starts a server without a proxy.
+    pub(crate) fn launch(&mut self, id: &str, options: &str) -> &mut Server {
+        self.spare_ports.pop();
+        let args = format!("server {id} --discovery-port {} {options}", self.discovery_port);
+        // A process that another test is just starting can hold a copy of a freed socket for a moment.
+        let mut attempts = (0..100).map(|_| Process::start(&args));
+        let has_ports =
+            |mut process: Process| process.sees("").contains("listens on").then_some(process);
+        let mut process = attempts.find_map(has_ports).expect("the server's ports are taken");
+        let addr = process.sees("listens on").rsplit(' ').next().unwrap().parse().unwrap();
+        self.servers.insert(id.to_string(), Server { process, addr, public_addr: addr });
+        self.server(id)
     }
 
     pub(crate) fn kill(&mut self, id: &str) {

@@ -50,6 +50,7 @@ fn a_client_ignores_the_answer_to_an_earlier_request() {
     let ask = || client.discover_server(port, |directory| directory.rooms[0].room_id.clone());
     ask().unwrap_err();
     answer("old");
+    client.udp_handler.socket.peek_from(&mut [0; 1000]).unwrap();
     client.udp_handler.socket.set_read_timeout(None).unwrap();
     thread::spawn(move || answer("new"));
     assert_eq!(ask().unwrap(), "new");

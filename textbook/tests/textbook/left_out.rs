@@ -1,6 +1,6 @@
 //! What the textbook does not promise. Each test passes by showing a failure that a real server must prevent.
 
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::time::Instant;
 
 use textbook::client::{ChatClient, ClientConfig};
@@ -16,6 +16,7 @@ fn disks_a_restart_loses_the_history() {
     let mut alice = cluster.client("alice", None);
     alice.say("Remember this.");
     alice.sees("alice: Remember this.");
+    assert!(alice.finish());
 
     cluster.kill("n1");
     cluster.start_server("n1");
@@ -25,7 +26,7 @@ fn disks_a_restart_loses_the_history() {
 }
 
 #[test]
-fn acknowledgements_a_message_that_its_author_saw_is_lost() {
+fn acknowledgements_a_message_dies_with_its_server_after_its_author_has_left() {
     let mut cluster = Cluster::start(&["n1", "n2"]);
     let mut alice = cluster.client("alice", Some("n2"));
     let mut bob = cluster.client("bob", Some("n1"));
@@ -33,30 +34,28 @@ fn acknowledgements_a_message_that_its_author_saw_is_lost() {
     cluster.links.set("n1", "n2", Link::Delayed);
     alice.say("The exam is today.");
     alice.sees("alice: The exam is today.");
+    assert!(alice.finish());
     cluster.kill("n2");
     cluster.links.set("n1", "n2", Link::Cut);
 
-    alice.sees("you are in lobby, on n1");
-    alice.say("Good luck!");
-    assert_eq!(bob.chat_until("luck!"), ["alice: Good luck!"]);
+    cluster.agrees_on("n1 leads n1");
+    bob.say("Any news?");
+    assert_eq!(bob.chat_until("news?"), ["bob: Any news?"]);
 }
 
 #[test]
-fn resuming_a_client_that_moves_overtakes_itself() {
-    let cluster = Cluster::start(&["n1", "n2"]);
+fn resuming_a_client_can_bring_a_message_that_nobody_wrote() {
+    let mut cluster = Cluster::start(&["n1"]);
     let mut bob = cluster.client("bob", None);
-    let mut alice = cluster.client("alice", Some("n1"));
+    let mallory = TCPConnection { socket: TcpStream::connect(cluster.server("n1").addr).unwrap() };
+    mallory.send(&Message::new(MessageType::ClientJoin, "mallory")).unwrap();
+    mallory.send(&Message::in_room(MessageType::JoinRoom, "mallory", "lobby")).unwrap();
 
-    cluster.links.set("n1", "n2", Link::Delayed);
-    alice.say("First.");
-    alice.sees("alice: First.");
-    cluster.links.set("alice", "n1", Link::Cut);
-    alice.sees("you are in lobby, on n2");
-    alice.say("Second.");
-    bob.sees("alice: Second.");
-
-    cluster.links.set("n1", "n2", Link::Open);
-    assert_eq!(bob.chat_until("First."), ["alice: Second.", "alice: First."]);
+    let mut forged = Message::in_room(MessageType::Chat, "alice#1", "lobby");
+    forged.content = "The exam is cancelled.".into();
+    forged.vector_clock.increment("alice#1");
+    mallory.send(&Message::with_body(MessageType::Sync, "mallory", &forged)).unwrap();
+    assert_eq!(bob.chat_until("cancelled."), ["alice: The exam is cancelled."]);
 }
 
 #[test]

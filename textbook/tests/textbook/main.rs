@@ -8,5 +8,7 @@ mod chat;
 mod cluster;
 mod diagram;
 mod discovery;
+#[cfg(unix)]
+mod failover;
 mod left_out;
 mod proxy;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use parking_lot::{Condvar, Mutex};
@@ -17,6 +18,9 @@ pub(crate) enum Link {
     Delayed,
     /// Each connection ends with its next message.
     Cut,
+    /// The caller's half of a connection ends with the next message, and the server is not told.
+    /// The link is then open for new connections.
+    HalfCut,
 }
 
 /// The state of each link, by the names of its two ends in alphabetical order.
@@ -51,30 +55,41 @@ impl Links {
         let hello = caller.receive()?;
         let link = ends(hello.sender_id.split('#').next().unwrap(), id);
         let server = ConnectionManager::connect_to(&addr.ip().to_string(), addr.port())?;
+        let is_half_cut = AtomicBool::new(false);
+        // Passes messages on until the connection ends.
+        let forward = |mut next: Result<Message>, from: &TCPConnection, to: &TCPConnection| {
+            loop {
+                match self.wait_for_turn(&link) {
+                    Link::HalfCut => {
+                        is_half_cut.store(true, Ordering::SeqCst);
+                        caller.close();
+                    }
+                    Link::Open if next.and_then(|msg| to.send(&msg)).is_ok() => {}
+                    _ => break,
+                }
+                next = from.receive();
+            }
+            if is_half_cut.load(Ordering::SeqCst) {
+                while from.receive().is_ok() {}
+            } else {
+                to.close();
+            }
+        };
         thread::scope(|scope| {
-            scope.spawn(|| self.forward(&link, server.receive(), &server, caller));
-            self.forward(&link, Ok(hello), caller, &server);
+            scope.spawn(|| forward(server.receive(), &server, caller));
+            forward(Ok(hello), caller, &server);
         });
         Ok(())
     }
 
-    fn forward(
-        &self,
-        link: &[String; 2],
-        mut next: Result<Message>,
-        from: &TCPConnection,
-        to: &TCPConnection,
-    ) {
-        while self.wait_until_open(link) && next.and_then(|msg| to.send(&msg)).is_ok() {
-            next = from.receive();
-        }
-        to.close();
-    }
-
-    /// Returns false if the link is cut.
-    fn wait_until_open(&self, link: &[String; 2]) -> bool {
+    /// Waits while the link is delayed, and returns its state.
+    fn wait_for_turn(&self, link: &[String; 2]) -> Link {
         let mut states = self.states.lock();
         self.changed.wait_while(&mut states, |states| states.get(link) == Some(&Link::Delayed));
-        states.get(link) != Some(&Link::Cut)
+        if states.get(link) == Some(&Link::HalfCut) {
+            states.remove(link);
+            return Link::HalfCut;
+        }
+        states.get(link).copied().unwrap_or(Link::Open)
     }
 }

@@ -41,6 +41,10 @@ fn first_chat(sender: &str) -> Message {
     msg
 }
 
+fn resent(client: &str, chat: Message) -> Message {
+    Message::with_body(MessageType::Sync, client, &chat)
+}
+
 #[test]
 fn the_ring_wraps_around_and_closes_over_a_gap() {
     let mut node = node_with_peers("n1", &["n3", "n2"]);
@@ -95,11 +99,30 @@ fn a_client_that_joins_late_gets_the_history() {
 }
 
 #[test]
+fn a_client_that_resumes_is_shown_the_clock_and_fills_the_gap_once() {
+    let (mut node, of_bob, of_carol) = (node("n1"), first_chat("bob"), first_chat("carol"));
+    let alice = join(&mut node, "alice");
+    node.process_message(of_bob.clone(), "n2", NodeType::Server, Instant::now()).unwrap();
+    assert_eq!(alice.receive().unwrap(), of_bob);
+
+    let request = Message { message_type: MessageType::JoinRoom, ..first_chat("alice") };
+    from_client(&mut node, "alice", request).unwrap();
+    let sync = alice.receive().unwrap();
+    assert_eq!((sync.message_type, &sync.vector_clock), (MessageType::Sync, &of_bob.vector_clock));
+    assert_eq!(alice.receive().unwrap().message_type, MessageType::JoinRoom);
+    for chat in [&of_bob, &of_carol, &of_carol] {
+        from_client(&mut node, "alice", resent("alice", chat.clone())).unwrap();
+    }
+    assert_eq!(node.managed_rooms["lobby"].message_history, [of_bob, of_carol]);
+}
+
+#[test]
 fn a_bad_request_is_refused_and_changes_nothing() {
     let mut node = node("n1");
     let _alice = join(&mut node, "alice");
     let mut early = first_chat("alice");
     early.vector_clock.increment("bob");
+    let not_a_chat = Message { message_type: MessageType::LeaveRoom, ..first_chat("bob") };
     for (from, msg, reason) in [
         ("alice", first_chat("bob"), "you are alice"),
         ("bob", first_chat("bob"), "join lobby first"),
@@ -108,7 +131,11 @@ fn a_bad_request_is_refused_and_changes_nothing() {
         ("alice", Message { content: "\n".into(), ..first_chat("alice") }, "a text has"),
         ("alice", Message::new(MessageType::JoinRoom, "alice"), "a name must be"),
         ("alice", Message::new(MessageType::Heartbeat, "alice"), "malformed"),
-        ("alice", Message::new(MessageType::Sync, "alice"), "Sync is not expected"),
+        ("alice", Message::new(MessageType::Sync, "alice"), "malformed"),
+        ("bob", resent("bob", first_chat("bob")), "a SYNC must hold a CHAT of your room"),
+        ("alice", resent("alice", not_a_chat), "a SYNC must hold a CHAT of your room"),
+        ("alice", resent("alice", Message { content: "\n".into(), ..first_chat("bob") }), "a text"),
+        ("alice", resent("alice", first_chat("two words")), "an id must be"),
     ] {
         let error = from_client(&mut node, from, msg).unwrap_err().to_string();
         assert!(error.starts_with(reason), "{error}");
