@@ -200,7 +200,7 @@ function keepUp(asks = true) {
       if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.put(questions.login({ kind })));
       act(session.put(questions.servers()));
     } else reach.recheck(session);
-    // The last of the older servers may have been upgraded.
+    // A first request may have been refused.
     if (!people.isTeam) people.refresher.soon();
     if (chat.roster.isKept && !home.isKept) home.refresher.soon();
     if (chat.roster.isKept === false) chat.roster.refresher.soon();
@@ -208,7 +208,7 @@ function keepUp(asks = true) {
   changed();
 }
 
-/** @param {string[]} [names] the accounts that have changed. Older servers do not name them. */
+/** @param {string[]} [names] the accounts that have changed. Without names, any account may have. */
 function askPeopleAgain(names) {
   // The user's own role decides what the servers say about everybody else.
   const others = names?.includes(chat.session.name) ? undefined : names;

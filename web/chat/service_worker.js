@@ -48,14 +48,13 @@ async function file(request) {
 
 /**
  * Browsers demand a notification for each push. One that repeats what is shown, or is older, makes no sound.
- * `heading` is in the account's language. Servers before 0.8 send none.
- * @param {{room_id: string, title?: string, heading?: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
+ * `heading` is in the account's language. A private message has none.
+ * @param {{room_id: string, heading?: string, index: number, ms: number, by: string, text: string}} pushed
  */
-async function showPushed({ room_id: tag, title: room = tag, heading, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
+async function showPushed({ room_id: tag, heading, index: seq, ms: timestamp, by, text: body }) {
   const [shown] = await self.registration.getNotifications({ tag });
   if (shown?.data?.seq >= seq) return self.registration.showNotification(shown.title, { tag, body: shown.body, data: shown.data });
-  const title = heading ?? (isPrivate ? by : `\u2068${by}\u2069 in #${room}`);
-  return self.registration.showNotification(title, { tag, body, timestamp, data: { seq }, renotify: true });
+  return self.registration.showNotification(heading ?? by, { tag, body, timestamp, data: { seq }, renotify: true });
 }
 
 // Without an open page, the number of mentions is unknown. The badge of the app then counts the rooms that have a notification.

@@ -6,7 +6,6 @@ import "./browser_globals.js";
 import { action, asReminder, withQuote } from "../chat/messages/commands.js";
 import { translatedWordsOf } from "../chat/messages/notices.js";
 import { people } from "../chat/model/people.js";
-import { causeOf } from "../chat/session/cause.js";
 import { shownDeviceName } from "../chat/session/device.js";
 import { translatedRefusal } from "../chat/session/refusals.js";
 import { asSentence, formatList, formatNames, language, t, tc, tn, tParts, useLanguage } from "../chat/text/language.js";
@@ -73,15 +72,14 @@ test("a translated reason gets no second full stop", () => {
   same(["満員です。", "it is full"].map(asSentence), ["満員です。", "It is full."]);
 });
 
-test("a refusal is translated by its key, after its cause is known", () => {
+test("a refusal is translated by its key", () => {
   const refusal = { reason: "wait 2 s", text: { key: "wait {{count}} seconds", values: { count: 2 } } };
   same(translatedRefusal(refusal), refusal);
-  use("de", { "wait {{count}} seconds_other": "Warte {{count}} Sekunden.", "this needs version 0.4": "Das geht noch nicht." });
+  use("de", { "wait {{count}} seconds_other": "Warte {{count}} Sekunden.", "the room is archived": "Der Raum ist archiviert." });
   same(translatedRefusal(refusal).reason, "Warte 2 Sekunden.");
   same(translatedRefusal({ reason: "it is new", text: { key: "unknown", values: {} } }).reason, "it is new");
   same(translatedRefusal({ ...refusal, reason: "wait 2 s (--pause); ask the operator", plain_reason: "wait 2 s" }).reason, "Warte 2 Sekunden. (--pause)");
-  const old = translatedRefusal({ reason: "this needs version 0.4" });
-  same([old.reason, causeOf(old).cause], ["Das geht noch nicht.", "needs_upgrade"]);
+  same(translatedRefusal({ reason: "the room is archived" }).reason, "Der Raum ist archiviert.");
 });
 
 test("stored notices are translated, and a person's own words are not", () => {
@@ -96,7 +94,6 @@ test("stored notices are translated, and a person's own words are not", () => {
     "{{browser}} on {{system}}": "{{browser}} unter {{system}}",
   });
   people.accounts.set("bob", { name: "bob" });
-  people.isComplete = true;
   const notices = [
     ["\u0001TOPIC tea\u0001", "Thema: tea"],
     [withQuote("reference", ""), "(weitergeleitet)"],

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { causeOf } from "../chat/session/cause.js";
 import { Session } from "../chat/session/session.js";
 import { Silence } from "../chat/session/silence.js";
 
@@ -78,7 +77,7 @@ test("a reload goes on with the session and its messages", () => {
   same([kinds(send), next.secret, next.connections], [["kept"], session.secret, 2]);
 });
 
-test("the words of a refusal count only if an older server has sent no cause", () => {
+test("a refusal names another site by a web address in `site_url`, and never by its words", () => {
   const siteAfter = (content) => {
     const session = new Session({ name: "ann" }, "n1:1");
     const [{ message_id }] = session.connected("n1:1", 0).send;
@@ -88,10 +87,8 @@ test("the words of a refusal count only if an older server has sent no cause", (
   const url = "https://lyon.example.org/";
   const reason = `the account ann belongs to the site lyon; log in at ${url}`;
   same(siteAfter({ reason: "any words", cause: "account_elsewhere", site_url: url }), url);
-  same(siteAfter({ reason, cause: "of_a_later_version" }), undefined);
-  same(siteAfter({ reason }), url);
-  same(causeOf({ reason: "this needs version 0.4 on all servers" }).cause, "needs_upgrade");
-  same(causeOf({ reason: "this needs version 0.4 on all servers", cause: "other" }).cause, "other");
+  same(siteAfter({ reason, cause: "account_elsewhere", site_url: "javascript:void 0" }), undefined);
+  same(siteAfter({ reason }), undefined);
 });
 
 test("each error has its consequence", () => {
@@ -205,11 +202,11 @@ test("a reload in a quiet room does not replay the other rooms", () => {
   same(targets(session.receive(ack(join, { position: 2 }), 0).send), [["RESUME", undefined, 900]]);
 });
 
-test("an older server gets a join for each room", () => {
+test("after a refused RESUME, each room is joined", () => {
   const session = moving();
   const [{ message_id }] = welcome(session, "n2:1");
-  const { send } = session.receive({ type: "ERROR", message_id, content: { code: "UNKNOWN_TYPE" } }, 0);
-  same([targets(send), session.hasMembers], [["lobby", "tea", "ops"].map((room) => ["JOIN_ROOM", room, 7]), false]);
+  const { send } = session.receive({ type: "ERROR", message_id, content: { code: "BEHIND" } }, 0);
+  same([targets(send), session.hasMembers], [["lobby", "tea", "ops"].map((room) => ["JOIN_ROOM", room, 7]), true]);
 });
 
 test("an unanswered question proves that a server is gone, a silence does not", () => {

@@ -1,7 +1,7 @@
 // E-mail: the own address, a forgotten password, invitations, the links in mails, and the tests of a mail and a push.
 
 import { notificationAdvice } from "../shell/attention.js";
-import { causeOf } from "../session/cause.js";
+import { siteUrlOf } from "../session/refusals.js";
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
@@ -22,7 +22,7 @@ const WATCH_MS = 1500;
 const addressField = (value = "", required = true) =>
   element("input", { name: "email", inputMode: "email", autocomplete: "email", autocapitalize: "none", spellcheck: false, value, required });
 
-/** @type {(ask: Ask) => Promise<Answer>} Empty while an older server is a member. */
+/** @type {(ask: Ask) => Promise<Answer>} Empty if the server refuses. */
 const shown = (ask) => ask("MAIL", { kind: "show" }).catch(() => ({}));
 
 /**
@@ -52,8 +52,7 @@ async function askAsStranger(content) {
 
 /** The forms for the own address, and for the tests. @param {Ask} ask */
 export async function mailPart(ask) {
-  const { offered, own, queued } = await shown(ask);
-  if (offered === undefined) return [hint(t("E-mail and the test of a push need a newer version on all servers."))];
+  const { offered, own, queued } = await ask("MAIL", { kind: "show" });
   /** @type {(type: string, verb: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
   const test = (type, verb, text, show) =>
     form({ name: `test-${type.toLowerCase()}`, verb }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => t("It is on its way.")));
@@ -101,7 +100,7 @@ export async function unprovenAddressPart(ask) {
   if (!email) return { nodes: [], afterNewPassword: () => "" };
   const about = hint(t("Your address {{email}} was saved with an older version. It stops working when you change your password or link a sign-on. If it is yours, keep it first.", { email }));
   const made = form({ name: "keep-address", verb: t("Keep the address") }, [about], async () => {
-    if ((await ask("MAIL", { kind: "set", email })).unproven) throw new Error(t("This works once all servers are upgraded."));
+    await ask("MAIL", { kind: "set", email });
     made.replaceChildren(hint(t("Your address is {{email}}.", { email: email || "" })), made.getElementsByClassName("outcome")[0]);
     email = undefined;
     return t("It keeps working after a new password.");
@@ -127,7 +126,6 @@ export function deliveryLine(ask, name, onRefusal = () => {}) {
     else line.textContent = t("The invitation was not delivered: {{reason}}", { reason: refusal });
     if (line.classList.toggle("error", Boolean(refusal))) onRefusal();
   });
-  // A server of version 0.5 does not know the question.
   return { line, refresh: () => askAgain().then(show, () => {}) };
 }
 
@@ -161,7 +159,7 @@ function followLink() {
       : [t("Confirm"), t("Is {{user}} your account?", { user: `@${name}` }), t("Your address is confirmed.")];
   /** The account may have moved since the mail. @param {any} refusal */
   const passOn = (refusal) => {
-    const { siteUrl } = causeOf(refusal);
+    const siteUrl = siteUrlOf(refusal);
     if (!siteUrl) throw refusal;
     location.assign(`${siteUrl}#mail=${kind}:${name}:${secret}`);
     return t("Your account has moved. Please repeat this at its new site.");

@@ -14,8 +14,6 @@ import { t } from "../text/language.js";
 /** @typedef {{drafts?: [string, string][], quotes?: [string, string][], last?: string}} Luggage The unsent texts and their quotations by room, and the open room. */
 
 const ARRIVAL = /^#arrive=(([\w-]+)\.[\w.]+):([\w-]+)$/;
-// The page of a site that runs version 0.5 sends its token.
-const PREFIX_OF_0_5 = "#moved=";
 const NONCE_BYTES = 12;
 const TRIES_MAX = 10;
 const RETRY_MS = 1000;
@@ -98,14 +96,10 @@ function unpack(name, token, { drafts, quotes, last }) {
 
 /** Keeps what the page has brought from another site. If that fails, the form asks for a login. */
 export async function arrive() {
-  const { hash } = location;
-  const [, code, name, luggage] = ARRIVAL.exec(hash) ?? [];
-  if (!code && !hash.startsWith(PREFIX_OF_0_5)) return;
+  const [, code, name, luggage] = ARRIVAL.exec(location.hash) ?? [];
+  if (!code) return;
   try {
-    if (!code) {
-      const brought = JSON.parse(decodeURIComponent(hash.slice(PREFIX_OF_0_5.length)));
-      if (/^[\w-]+$/.test(brought.name) && /^rt-[0-9a-f]{32}$/.test(brought.token) && !isTaken(brought.name)) unpack(brought.name, brought.token, brought);
-    } else if (!isTaken(name)) {
+    if (!isTaken(name)) {
       const token = (await newToken()) || undefined;
       const { key, logged_in: isLoggedIn } = await askPatiently({ kind: "arrive", code, token: token?.id });
       if (key) unpack(name, isLoggedIn ? token?.text : undefined, await decrypt(luggage, key).catch(() => ({})));

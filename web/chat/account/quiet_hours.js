@@ -42,7 +42,7 @@ export function hoursForm() {
   const about = hint(t("Hours such as 22:00 until 07:00 cover the morning and the evening of the same day."));
   const weekly = element("div", { className: "quiet-days" }, about, ...rows.map((row) => row.node));
   const zone = zoneField((week ?? hours)?.zone ?? ownZone());
-  const kinds = { no: t("Off"), all: t("Every day"), ...(home.hasRules0_9 && { week: t("By weekday") }) };
+  const kinds = { no: t("Off"), all: t("Every day"), week: t("By weekday") };
   const days = choice("days", kinds, week ? "week" : hours ? "all" : "no");
   days.oninput = () => {
     offer(weekly, days.value === "week");

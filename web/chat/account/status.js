@@ -1,6 +1,5 @@
 // The commands /status with a text, and /dnd.
 
-import { home } from "../model/home.js";
 import { ask } from "../model/state.js";
 import { chatNow } from "../session/chat_time.js";
 import { say } from "../shell/notice.js";
@@ -14,7 +13,7 @@ import { $ } from "../widgets/dom.js";
 /** Sets a status without an end. As in Slack, the word "clear" removes the status. Rejects with {reason}. @param {string} words */
 export async function setStatus(words) {
   const status = words.toLowerCase() === "clear" ? "" : await withEmoji(words);
-  await ask("PROFILE", { status, status_lasts_ms: home.sections && 0 });
+  await ask("PROFILE", { status, status_lasts_ms: 0 });
   say(status ? t("Your status is now “{{status}}”.", { status: isolated(status) }) : t("Your status is cleared."));
 }
 

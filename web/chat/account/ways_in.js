@@ -12,7 +12,7 @@ import { t } from "../text/language.js";
  * @typedef {(password: string, chosen: undefined, change: "set-up" | "drop") => Promise<boolean>} Change Resolves to whether it was made.
  */
 
-/** @type {(ask: Ask, name: string) => Promise<Ways | undefined>} Undefined while an older server is a member. */
+/** @type {(ask: Ask, name: string) => Promise<Ways | undefined>} Undefined if the server refuses. */
 export const waysOf = (ask, name) => /** @type {Promise<Ways>} */ (ask("LOGIN", { kind: "show", name })).catch(() => undefined);
 
 /**

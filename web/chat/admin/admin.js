@@ -17,12 +17,12 @@ import { linkForm, namingForm, teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
 import { roomsView } from "./admin_rooms.js";
 import { webhooksView } from "./admin_webhooks.js";
-import { Sheet, button, hint } from "../widgets/dialog.js";
+import { Sheet, button } from "../widgets/dialog.js";
 import { labelOf, titles } from "../model/directory.js";
 import { chatNow } from "../session/chat_time.js";
 import { element } from "../widgets/dom.js";
 import { isName } from "../text/text.js";
-import { ENGLISH, language, t, tc, tn } from "../text/language.js";
+import { ENGLISH, language, t, tc } from "../text/language.js";
 
 /**
  * @typedef {{id: string, expires_ms?: number, invites?: boolean}} Token
@@ -30,23 +30,20 @@ import { ENGLISH, language, t, tc, tn } from "../text/language.js";
  * @typedef {{title: string, note: string, open: () => void, person: string}} Row
  */
 
-// The user finds the other rows by typing.
-const ROWS_MAX = 100;
-
 const ROLES = { restricted: tc("role", "restricted guest"), guest: tc("role", "guest"), member: tc("role", "member"), moderator: tc("role", "moderator"), admin: tc("role", "admin") };
 
 /**
- * The menu of the page. A section that `needsHome` is offered only if the servers keep the team's settings.
- * @type {(import("./admin_page.js").Section & {needsHome?: boolean, view: (admin: Administration) => Node[] | Promise<Node[]>})[]}
+ * The menu of the page.
+ * @type {(import("./admin_page.js").Section & {view: (admin: Administration) => Node[] | Promise<Node[]>})[]}
  */
 const SECTIONS = [
   { name: "people", title: t("People"), sign: "people", view: (admin) => admin.peopleView() },
-  { name: "team", title: t("Team"), sign: "sliders", needsHome: true, view: teamView },
-  { name: "rooms", title: t("Rooms"), sign: "bubble", needsHome: true, view: roomsView },
-  { name: "groups", title: t("Groups"), sign: "at", needsHome: true, view: groupsView },
-  { name: "emoji", title: t("Emoji"), sign: "react", needsHome: true, view: (admin) => home.refresher.load().then(() => emojiView(admin)) },
+  { name: "team", title: t("Team"), sign: "sliders", view: teamView },
+  { name: "rooms", title: t("Rooms"), sign: "bubble", view: roomsView },
+  { name: "groups", title: t("Groups"), sign: "at", view: groupsView },
+  { name: "emoji", title: t("Emoji"), sign: "react", view: (admin) => home.refresher.load().then(() => emojiView(admin)) },
   { name: "webhooks", title: t("Webhooks"), sign: "copy", view: webhooksView },
-  { name: "commands", title: t("Commands"), sign: "code", needsHome: true, view: commandsView },
+  { name: "commands", title: t("Commands"), sign: "code", view: commandsView },
   { name: "import", title: t("Import history"), sign: "tray", view: importView },
   { name: "audit", title: t("Audit"), sign: "list", view: (admin) => auditView(admin.ask) },
 ];
@@ -60,10 +57,9 @@ export async function showAdministration(hash = "") {
   const role = chat.role ?? (await ask("ACCOUNT", { kind: "own" }).catch(() => ({}))).role;
   if (role !== "admin") return warn(t("Only admins can open the administration."));
   if (home.version === 0) await home.refresher.load();
-  const sections = SECTIONS.filter(({ needsHome }) => home.isKept || !needsHome);
-  if (!ofPage?.sheet.dialog.open) ofPage = new Administration(chat.session.name, new AdminPage(sections, (name) => ofPage.showSection(name)));
+  if (!ofPage?.sheet.dialog.open) ofPage = new Administration(chat.session.name, new AdminPage(SECTIONS, (name) => ofPage.showSection(name)));
   const [, , section, user] = hash.split("/");
-  if (!sections.some(({ name }) => name === section)) return ofPage.sheet.showMenu();
+  if (!SECTIONS.some(({ name }) => name === section)) return ofPage.sheet.showMenu();
   await ofPage.showSection(section);
   const person = section === "people" && isName(user ?? "") && (await ofPage.ask("PEOPLE", { names: [user] }).catch(() => ({}))).people?.[0];
   return person && ofPage.showPerson(person);
@@ -85,24 +81,15 @@ export class Administration {
     let after;
     do {
       const page = await this.ask(type, { ...content, after });
-      found.push(...(page[field] ?? []).map((one) => (Object.hasOwn(page.logins ?? {}, one.name) ? { ...one, login: page.logins[one.name] } : one)));
+      found.push(...(page[field] ?? []));
       after = page.next;
     } while (after);
     return found;
   }
 
-  /** @returns {Promise<Person[]>} */
-  async accounts() {
-    // While an older server is a member, there are accounts but no display names.
-    const [accounts, people] = await Promise.all([this.all("accounts", "ACCOUNT", { kind: "list" }), this.all("people", "PEOPLE").catch(() => [])]);
-    const known = new Map(people.map(({ name, display_name, restricted }) => [name, { display_name, restricted }]));
-    return accounts.map((account) => ({ ...account, ...known.get(account.name) }));
-  }
-
   /** @returns {Promise<Map<string, import("../model/directory.js").Entry>>} by id, in the order of their titles */
   async rooms() {
-    const withoutDirectory = () => Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
-    const rooms = (await this.all("rooms", "DIRECTORY").catch(withoutDirectory)).flat().filter((room) => !room.group && isName(room.room_id));
+    const rooms = (await this.all("rooms", "DIRECTORY")).filter((room) => !room.group && isName(room.room_id));
     for (const { room_id: id, title } of rooms) titles.set(id, title);
     return new Map(rooms.map((room) => [room.room_id, room]).sort(([a], [b]) => labelOf(a).localeCompare(labelOf(b), language.locale)));
   }
@@ -136,11 +123,6 @@ export class Administration {
   async peopleView() {
     const invite = button(t("Invite a person"), () => this.showInvitation(), "primary");
     const makeBot = button(t("Make a bot"), () => this.sheet.show(t("Make a bot"), () => newBotView(this), this.backTo("people")));
-    // Servers of version 0.3 cannot search.
-    if (!chat.session.hasMembers) {
-      const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
-      return filtered(t("Find a person"), rows, invite);
-    }
     const field = searchField(t("Find a person"));
     const list = await paged(t("Nothing found."), (after) => this.#pageOfPeople(field.value, after), field);
     return [element("div", { className: "bar" }, field, invite, makeBot), ...list];
@@ -167,9 +149,8 @@ export class Administration {
 
   showNaming() {
     this.sheet.show(t("Name your team"), async () => {
-      // An admin who reads another language than English would not expect English invitations. Older servers have no languages.
-      const stored = language.tag === ENGLISH ? {} : await this.ask("HOME");
-      const tag = stored.language === undefined ? undefined : (stored.team_language ?? language.tag);
+      // An admin who reads another language than English would not expect English invitations.
+      const tag = language.tag === ENGLISH ? undefined : ((await this.ask("HOME")).team_language ?? language.tag);
       return [namingForm(home.team, () => this.sheet.dialog.close(), tag)];
     });
   }
@@ -200,26 +181,4 @@ function stateOf({ disabled, login, has_password: hasPassword, tokens = [] }) {
   if (login) return login === "sign-on" ? t("single sign-on") : t("second factor");
   if (hasPassword) return "";
   return tokens.some((token) => token.invites && !(token.expires_ms < chatNow())) ? tc("account", "invited") : t("no password");
-}
-
-/**
- * A search field, and the rows that have its text.
- * @param {string} label
- * @param {Row[]} rows
- * @param {Node[]} beside
- */
-function filtered(label, rows, ...beside) {
-  const plain = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
-  const field = searchField(label);
-  const list = element("ul", { className: "rows" });
-  const rest = Object.assign(hint(""), { role: "status" });
-  field.oninput = () => {
-    const typed = plain(field.value.trim());
-    const found = rows.filter(({ title, note }) => plain(`${title} ${note}`).includes(typed));
-    list.replaceChildren(...found.slice(0, ROWS_MAX).map((one) => element("li", {}, rowOf(one))));
-    if (found.length > ROWS_MAX) rest.textContent = tn("{{count}} more. Type to find it.", "{{count}} more. Type to find them.", { count: found.length - ROWS_MAX });
-    else rest.textContent = found.length === 0 ? t("Nothing found.") : "";
-  };
-  field.oninput();
-  return [element("div", { className: "bar" }, field, ...beside), list, rest];
 }

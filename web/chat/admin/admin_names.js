@@ -8,8 +8,7 @@ import { confirmed } from "../widgets/dialog.js";
 /** @param {string} name of the account @returns {Promise<boolean>} */
 export async function mayTakeName(name) {
   const values = { name, mention: `@${name}` };
-  // An older server does not know, and then nobody is asked.
-  const { found: [{ was_removed: wasRemoved = false } = {}] = [] } = await ask("RESOLVE", { of: "person", names: [name] }).catch(() => ({}));
+  const { found: [{ was_removed: wasRemoved = false } = {}] = [] } = await ask("RESOLVE", { of: "person", names: [name] });
   const doubts = [
     home.groups.has(name) && t("A group is called {{name}}, too. {{mention}} will mention the new account, and no longer the group’s members.", values),
     wasRemoved && t("A removed account was called {{mention}}. Its remaining messages, reactions and votes will look like those of the new account.", values),

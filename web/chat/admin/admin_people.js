@@ -8,8 +8,6 @@ import { deliveryLine, invitationPart } from "../account/mail.js";
 import { button, choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
-import { home } from "../model/home.js";
-import { chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
 import { localAdvice } from "./admin_team.js";
 import { factorForms } from "./admin_factor.js";
@@ -24,6 +22,7 @@ import { t } from "../text/language.js";
 
 const INVITATION_MS = 7 * 24 * 60 * 60 * 1000;
 const ROLES = {
+  restricted: t("Restricted guest: only rooms it is invited to"),
   guest: t("Guest: only public rooms"),
   member: t("Member: also private rooms"),
   moderator: t("Moderator: manages rooms"),
@@ -37,15 +36,10 @@ const NEW_ROLES = {
   admin: t("The role is admin now."),
 };
 
-// A server of version 0.3 would ignore the flag, and make an ordinary guest.
-const roles = () => ({ ...(chat.session.hasMembers && { restricted: t("Restricted guest: only rooms it is invited to") }), ...ROLES });
 const roleOf = (person) => (person.restricted ? "restricted" : person.role);
 
-// The fields of ACCOUNT for a choice of `roles`. The page may have moved to an older server since it was offered.
-function fieldsOf(role) {
-  if (!(role in roles())) throw new Error(t("This server has no restricted guests yet."));
-  return role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined };
-}
+// The fields of ACCOUNT for a key of ROLES.
+const fieldsOf = (role) => (role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined });
 
 // `name`, with a number if it is taken.
 async function unused(admin, name) {
@@ -93,7 +87,7 @@ export function invitationView(admin, typed, room) {
   const full = element("input", { name: "full", dir: "auto", autocomplete: "off", autofocus: true, maxLength: 200 });
   const names = new NameFields(full, undefined, (name) => unused(admin, name));
   names.reset(typed);
-  const role = choice("role", roles(), "member");
+  const role = choice("role", ROLES, "member");
   const fields = [labelled(t("Full name"), full), labelled(t("User name, for logins and @mentions"), names.user), labelled(t("Role"), role)];
   const work = async () => {
     const person = await names.read();
@@ -108,8 +102,8 @@ export function invitationView(admin, typed, room) {
     if (needsRoom) await admin.ask("INVITE", { user: name }, room.id).catch(({ reason }) => faults.push(t("Not invited to {{room}}: {{reason}}.", { room: room.title, reason })));
     showLink(admin, person, link, ...faults.filter(Boolean).map((fault) => element("p", { className: "error" }, fault)));
   };
-  const many = home.isKept ? [button(t("Make one link for many people"), () => admin.showLinkForMany(), "quiet")] : [];
-  return [form({ name: "invite", verb: t("Make the invitation"), className: "primary" }, fields, work), ...many];
+  const many = button(t("Make one link for many people"), () => admin.showLinkForMany(), "quiet");
+  return [form({ name: "invite", verb: t("Make the invitation"), className: "primary" }, fields, work), many];
 }
 
 /**
@@ -128,7 +122,7 @@ export async function personView(admin, person) {
 
 function roleForm(admin, person) {
   const { name } = person;
-  const role = choice("role", roles(), roleOf(person));
+  const role = choice("role", ROLES, roleOf(person));
   return form({ name: "role", verb: t("Save") }, [labelled(t("Role"), role)], async () => {
     const resigns = name === admin.me && role.value !== "admin";
     const question = [

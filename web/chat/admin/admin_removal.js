@@ -13,14 +13,8 @@ import { t, tn } from "../text/language.js";
 
 /** @param {string} name @returns {Promise<string>} what erasing the account deletes */
 async function lossOf(name) {
-  try {
-    const { found: [{ messages: count = 0 }] } = await ask("RESOLVE", { messages_of: name });
-    return tn("This deletes up to {{count}} message in rooms, and the account’s private messages, reactions and files.", "This deletes up to {{count}} messages in rooms, and the account’s private messages, reactions and files.", { count });
-  } catch (error) {
-    // Servers before version 0.9 count only for an operator.
-    if (/** @type {{code?: string}} */ (error).code !== "INVALID_FIELD") throw error;
-    return t("This deletes all the account’s messages, reactions and files.");
-  }
+  const { found: [{ messages: count = 0 }] } = await ask("RESOLVE", { messages_of: name });
+  return tn("This deletes up to {{count}} message in rooms, and the account’s private messages, reactions and files.", "This deletes up to {{count}} messages in rooms, and the account’s private messages, reactions and files.", { count });
 }
 
 /** @param {Administration} admin @param {Person} person @returns {Node[]} */

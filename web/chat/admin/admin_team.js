@@ -58,7 +58,7 @@ function languageForm(tag) {
 
 /** @param {import("./admin.js").Administration} admin */
 export async function teamView(admin) {
-  const { team, logo, meeting = "", invitations = {}, language: ownLanguage, team_language: teamLanguage, link_previews: hasPreviews, upgrade } = await ask("HOME");
+  const { team, logo, meeting = "", invitations = {}, team_language: teamLanguage, link_previews: hasPreviews, upgrade } = await ask("HOME");
   const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? t("Rooms now have a button for calls.") : t("Calls are turned off.")));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
@@ -73,8 +73,8 @@ export async function teamView(admin) {
   return [
     ...(upgrade ? [upgradeForm(admin, upgrade)] : []),
     namingForm(team),
-    // While an older server is a member, no account has a language, and the team can have neither a language nor a logo.
-    ...(ownLanguage === undefined ? [] : [logoForm(logo), languageForm(teamLanguage)]),
+    logoForm(logo),
+    languageForm(teamLanguage),
     form({ name: "meeting", verb: t("Save") }, [labelled(t("Meeting service for calls"), url)], saveMeeting),
     ...(hasPreviews === undefined ? [] : [previewsForm(hasPreviews)]),
     element("h3", {}, t("One invitation link for many")),

@@ -1,7 +1,6 @@
 // The list of all unread messages, room by room, and the ways to be done with them. Looking at the list marks nothing as read.
 
 import { mark } from "../messages/marking.js";
-import { home } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { ask, changed, chat } from "../model/state.js";
 import { follow, open } from "../shell/navigation.js";
@@ -42,16 +41,13 @@ const isInInbox = (room) => room.mentions + room.unreadReplies > 0;
 /** The mentions, replies and invitations. @param {Room[]} rooms @returns {Promise<Item[]>} */
 const unreadItems = async (rooms) => (rooms.some(isInInbox) ? (await firstPages("INBOX", Infinity)).found.filter((item) => !item.is_read) : []);
 
-/** Whether no read marker can separate two messages. Before the rules of 0.9, a marker has only a time. @param {Chat} one @param {Chat} [other] */
-const areInseparable = (one, other) => !home.hasRules0_9 && one.timestamp === other?.timestamp;
-
-/** More than `most` of them and than those that are inseparable from these, if there are more. @param {Room} room @param {number} most @returns {Promise<Chat[]>} */
+/** More than `most` of them, if there are more. @param {Room} room @param {number} most @returns {Promise<Chat[]>} */
 async function unreadIn(room, most) {
   if (room.unread === 0 || room.notify === "nothing") return [];
   // The page counts new messages by itself, so its listing may not say where they begin.
   let after = (await ask("ROOMS", undefined, room.id)).rooms?.[0]?.read_index;
   const found = [];
-  while (after !== undefined && (found.length <= most || areInseparable(found[most - 1], found.at(-1)))) {
+  while (after !== undefined && found.length <= most) {
     /** @type {{messages: Chat[], next?: number}} */
     const page = await ask("HISTORY", { after }, room.id);
     const others = page.messages.filter((said) => said.sender_id !== room.me || room.listing?.marked);
@@ -171,9 +167,7 @@ export function unreadList() {
     const [said, all] = await Promise.all([remembered(room.id, [most, state], () => unreadIn(room, most)).catch(() => undefined), allItems]);
     const items = all.filter((item) => item.room_id === room.id);
     const messages = inOrder(room, /** @type {Chat[] | undefined} */ (said) ?? [], items);
-    const cut = messages.findIndex((message, at) => at >= most && !areInseparable(message, messages[at - 1]));
-    const end = cut < 0 ? messages.length : cut;
-    return { room, state: said ? state : "", items, listed: messages.slice(0, end), rest: messages.slice(end) };
+    return { room, state: said ? state : "", items, listed: messages.slice(0, most), rest: messages.slice(most) };
   }
 
   /** @param {Part} part */
@@ -194,7 +188,7 @@ export function unreadList() {
     title: t("Inbox"),
     empty: t("You have read everything."),
     action: [t("Mark all read"), () => showOutcome(markAll(parts))],
-    state: () => [unreadRooms().map(stateOf), home.hasRules0_9, ...wanted],
+    state: () => [unreadRooms().map(stateOf), ...wanted],
     async load() {
       chat.reading?.tell();
       const rooms = unreadRooms();

@@ -10,7 +10,7 @@ import { Formatting, tool } from "./formatting.js";
 import { DraftLink } from "./draft_link.js";
 import { DraftQuotation } from "./draft_quotation.js";
 import { drafted } from "./quoted.js";
-import { subjectOf, withCopy } from "./quoting.js";
+import { subjectOf } from "./quoting.js";
 import { t } from "../text/language.js";
 import { confirmed } from "../widgets/dialog.js";
 import { AUTHOR, asTyped, isCommand, split, textOnly } from "./commands.js";
@@ -130,17 +130,13 @@ export class Composer {
     this.field.setSelectionRange(shown.length, shown.length);
   }
 
-  // Makes `message` of `room` the quotation of the draft. Servers without quotations get a copy in the text.
+  // Makes `message` of `room` the quotation of the draft.
   quote({ id, isConversation }, message) {
     if (this.#edit) return warn(t("Finish or cancel your edit first."));
     const { room } = this;
     const { disabled, bot } = people.accounts.get(message.sender) ?? {};
     this.#address(message.isMine || isConversation || disabled || bot ? "" : mentionOf(message.sender));
-    const answer = subjectOf(id, message).then(({ original, reference }) => {
-      if (reference) return reference;
-      if (room !== this.room || this.#edit) throw new Error(t("You have left the draft."));
-      return void this.append(`${withCopy(original)}\n`);
-    });
+    const answer = subjectOf(id, message).then(({ reference }) => reference);
     return this.#quotation.expect(answer.catch((error) => {
       if (room === this.room && !this.#edit) this.#address("");
       warn(`${t("Nothing was quoted.")} ${error.message}`);

@@ -15,7 +15,7 @@ import { textOnly } from "./commands.js";
 import { MentionField } from "./mention_field.js";
 import { send } from "./messaging.js";
 import { settleNames, userNames } from "./naming.js";
-import { OUTSIDERS, drafted, previewOf } from "./quoted.js";
+import { OUTSIDERS, previewOf } from "./quoted.js";
 import { readable, subjectOf, withCopy } from "./quoting.js";
 import { recipientFields } from "./recipients.js";
 
@@ -53,7 +53,7 @@ function viewOf(dialog, { original, reference }) {
   const mentions = new MentionField(comment);
   suggest(comment, userNames);
   const check = async (/** @type {string} */ id) => {
-    const now = reference ? await readable({ question: { reference, readers_of: id } }) : { original, hasOutsiders: false };
+    const now = await readable({ question: { reference, readers_of: id } });
     if (id === chosen()) offer.hidden = !now.hasOutsiders && !copy.checked;
     return now;
   };
@@ -63,7 +63,7 @@ function viewOf(dialog, { original, reference }) {
     if (chosen()) check(chosen()).catch(() => {});
   });
   const submit = async () => {
-    const [id, wasWarned, isCopy] = [chosen(), !offer.hidden, copy.checked || !reference];
+    const [id, wasWarned, isCopy] = [chosen(), !offer.hidden, copy.checked];
     if (!id) throw new Error(t("Choose a room or a person."));
     const title = titleOf(id);
     const wordsOf = () => textOnly(mentions.wire.trim(), t("A command cannot be a comment."));
@@ -78,7 +78,7 @@ function viewOf(dialog, { original, reference }) {
     return undefined;
   };
   return [
-    ...(reference ? [previewOf(reference)] : [drafted(withCopy(original)), hint(t("This text is sent as a copy, which all recipients can read.")), hint(aboutCopy)]),
+    previewOf(reference),
     form({ name: "forward", verb: t("Forward"), className: "primary" }, [labelled(tc("recipient", "To"), query), list, offer, labelled(t("Comment"), mentions.node)], submit),
   ];
 }

@@ -19,7 +19,7 @@ const RETRY_MS = 3000;
 const awaited = new Set();
 
 /** @param {string} words @returns {string | undefined} */
-const linkFor = (words) => (home.linkPreviews && home.hasRules0_9 ? firstLink(words) : undefined);
+const linkFor = (words) => (home.linkPreviews ? firstLink(words) : undefined);
 
 /** @param {string} url @param {number} attempts @returns {Promise<{preview?: import("./link_card.js").LinkPreview, pieces?: number} | undefined>} */
 const fetched = (url, attempts = ATTEMPTS) =>

@@ -52,7 +52,7 @@ export async function warnOfMissed(id, text, ...before) {
   // A warning about an earlier message would seem to be about this one.
   if (shownWarning?.isConnected) clearWarning();
   if (!room || !people.isTeam || !chat.roster?.isKept || !/[@＠]/.test(text)) return;
-  /** @type {{missed?: Missed[]}} A server of version 0.5 refuses the request. */
+  /** @type {{missed?: Missed[]}} */
   const { missed: all = [] } = await ask("RESOLVE", { mentions_in: text }, id).catch(() => ({}));
   const missed = all.filter(({ why, mention }) => !(why === "unknown" && declined.delete(folded(firstWordOf(mention)))));
   await people.learn(missed.flatMap(({ users = [] }) => users));

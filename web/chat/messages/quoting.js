@@ -2,7 +2,7 @@
 
 import { shownNames } from "../model/names.js";
 import { nameOf, people } from "../model/people.js";
-import { ask, chat } from "../model/state.js";
+import { chat } from "../model/state.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { atomsOf } from "../text/markdown.js";
 import { withoutMentionMarks } from "../text/text.js";
@@ -14,24 +14,21 @@ import { PLACEHOLDERS } from "./linked_view.js";
 
 /** Rejects unless the user may read the message. @param {import("./linked.js").Source} source */
 export async function readable(source) {
-  const { chain: [original], ...rest } = await lookUp(source);
+  const { chain: [original], reference = "", hasOutsiders } = await lookUp(source);
   if (original.state !== "shown") throw new Error(PLACEHOLDERS[original.state]);
-  return { original, ...rest };
+  return { original, reference, hasOutsiders };
 }
 
 /**
- * A forward without a comment stands for its original. In version 0.6.0 that was a bare link.
+ * A forward without a comment stands for its original, and so does a bare link to a message.
  * @param {string} id of its room @param {Message} message
- * @returns {Promise<{original: Shown, reference?: string}>} without a reference while some server has no quotations
+ * @returns {Promise<{original: Shown, reference: string}>}
  */
-export async function subjectOf(id, { seq, sender, text }) {
+export async function subjectOf(id, { seq, text }) {
   const files = chat.rooms.get(id)?.detailsOf(seq)?.files;
   const link = !files && !hasTag(text, "quote") && linksIn(text).find(({ href }) => href === wordsOf(text).trim());
-  /** @type {Shown} */
-  const original = link ? (await readable(link)).original : { state: "shown", id, seq, sender, text, files };
-  const { has_quotations: hasQuotations } = await ask("HOME").catch(() => ({}));
-  if (hasQuotations) return readable({ id: original.id, question: { message: original.seq } });
-  return { original };
+  const original = link ? (await readable(link)).original : { id, seq };
+  return readable({ id: original.id, question: { message: original.seq } });
 }
 
 /** `text` with the names that its readers see, and with an end for an unclosed block of code. @param {string} text @returns {string} */

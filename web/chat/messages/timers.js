@@ -1,6 +1,5 @@
 // The dialog that sets or changes a reminder, or a message for later.
 
-import { home } from "../model/home.js";
 import { nameOf } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { chatNow } from "../session/chat_time.js";
@@ -9,10 +8,10 @@ import { say } from "../shell/notice.js";
 import { withoutEmptyItem } from "../text/editing.js";
 import { withEmoji } from "../text/emoji.js";
 import { t, tc } from "../text/language.js";
-import { MORNING_HOUR, reminderIn } from "../text/reminders.js";
+import { MORNING_HOUR } from "../text/reminders.js";
 import { localTime, shortTime } from "../text/times.js";
 import { offer } from "../widgets/calendar_fields.js";
-import { Sheet, choice, form, hint, labelled, unsaved } from "../widgets/dialog.js";
+import { Sheet, choice, form, labelled, unsaved } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { suggest } from "../widgets/suggestions.js";
 import { AUTHOR, FORWARDED, asReminder, asTyped, isCommand, textOnly } from "./commands.js";
@@ -76,10 +75,10 @@ function timeFields(at, usual) {
 
 /**
  * The fields for one time, and for a repetition in their place.
- * @param {Timer} timer
+ * @param {Omit<Timer, "text">} timer
  * @returns {{fields: HTMLElement[], chosen: () => Promise<{at: number, repeat?: object}>}}
  */
-function scheduleFields({ at, room_id: room, repeat, text = "" }) {
+function scheduleFields({ at, room_id: room, repeat }) {
   const single = timeFields(at, room ? "Tomorrow morning" : "In an hour");
   const periods = { "": tc("repetition", "Never"), weekly: t("On chosen weekdays"), monthly: t("Every month") };
   const period = choice("period", periods, repeat ? (repeat.weekdays ? "weekly" : "monthly") : "");
@@ -102,9 +101,7 @@ function scheduleFields({ at, room_id: room, repeat, text = "" }) {
     const isSame = Object.entries(next.repeat).every(([field, value]) => String(value) === String(Object(repeat)[field]));
     return { at: isSame && at && at > chatNow() ? at : next.times[0], repeat: next.repeat };
   };
-  if (home.hasRules0_9) return { fields: [labelled(t("Repeat"), period), ...single.fields, place], chosen };
-  const asksToRepeat = !room && reminderIn(text, chatNow(), true).repeat;
-  return { fields: asksToRepeat ? [...single.fields, hint(t("This reminder comes only once. Reminders can repeat after an admin has finished the upgrade."))] : single.fields, chosen };
+  return { fields: [labelled(t("Repeat"), period), ...single.fields, place], chosen };
 }
 
 /** @param {Timer} timer @param {() => void} [done] is called when the servers have it */
@@ -120,7 +117,7 @@ export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room
   if (value === stored) mentions.typed.restore(typedSigns);
   if (room) suggest(words, userNames);
   if (isTyped) unsaved.add(words);
-  const { fields, chosen } = scheduleFields({ at, room_id: room, repeat, text });
+  const { fields, chosen } = scheduleFields({ at, room_id: room, repeat });
   const save = async () => {
     if (room && !isCommand(words.value) && !(await settleNames(mentions))) throw new Error(t("Nothing was sent, because a name is unclear."));
     const schedule = await chosen();

@@ -2,7 +2,6 @@
 
 import { publish } from "./news.js";
 import { outdatedCopies } from "./offline_copy.js";
-import { people } from "./people.js";
 import * as questions from "../session/questions.js";
 import { CONVERSATIONS_MAX } from "./roster.js";
 import { conversation, partner } from "../session/session_state.js";
@@ -182,10 +181,7 @@ export const roomHandlers = {
   changed: onChanged,
   own: onOwn,
   users: onUsers,
-  presence: (presence) => {
-    chat.members.learn(presence);
-    if (!chat.session.hasMembers) people.outdated();
-  },
+  presence: (presence) => chat.members.learn(presence),
   came: ({ room, name }) => chat.rooms.get(room).members.add(name),
   went: ({ room, name }) => chat.rooms.get(room).members.delete(name),
   status: onStatus,

@@ -19,12 +19,10 @@ import { GROUPS } from "../text/text.js";
 const WAIT_MS_MAX = 3_600_000;
 
 const fresh = () => ({
-  /** Whether the user has pins, marks and a profile. That needs an account, and version 0.4 on all servers. */
+  /** Whether the user has pins, marks and a profile. That needs an account. */
   isKept: false,
   /** Whether a link to a message needs its stamp, because other sites have other indexes. */
   hasStamps: false,
-  /** Whether the rules of version 0.9 are in force. Until then, the page hides the features that need them. */
-  hasRules0_9: false,
   /** For an admin: whether somebody else was invited, and whether history was imported. */
   hasInvited: false,
   hasImported: false,
@@ -36,7 +34,7 @@ const fresh = () => ({
   team: ofAll().team ?? "",
   /** The path of the team's logo, or an empty text. @type {string} */
   logo: ofAll().logo ?? "",
-  /** The user's own sections. Undefined unless the servers store sections and the end of a status. @type {Section[] | undefined} */
+  /** The user's own sections. Undefined for a guest, and until the first answer. @type {Section[] | undefined} */
   sections: undefined,
   /** The file of each of the team's emoji, by its :name:. It is another map after each change. @type {Map<string, number>} */
   emoji: new Map(),
@@ -77,8 +75,8 @@ async function load() {
   // The servers report the end of another person's status, but not that of the user's own.
   if (card.status_until) home.refresher.soon(Math.min(Math.max(card.status_until - chatNow(), 1000), WAIT_MS_MAX));
   if (home.version === 0) home.onFirstAnswer?.(answer);
-  if (answer.has_rules_0_9 && !home.hasRules0_9) publish("upgraded", { version: "0.9" });
-  Object.assign(home, { hasRules0_9: answer.has_rules_0_9 === true, hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
+  if (!answer.upgrade) publish("noTrial", {});
+  Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));

@@ -1,6 +1,6 @@
 // The members of the open room, in pages, and the presence of those that are shown.
 //
-// Guests, the design `ring` and servers of version 0.3 have no members. There a room has the users who are in it now.
+// Guests and the design `ring` have no members. There a room has the users who are in it now.
 
 import { people } from "./people.js";
 import * as questions from "../session/questions.js";

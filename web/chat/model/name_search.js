@@ -33,7 +33,7 @@ export function search(word, isAddressee = false) {
   if (running?.isDone === false) return running;
   const { hasMembers, isOnline } = chat.session ?? {};
   /** @type {Search} */
-  const made = { at: performance.now(), done: Promise.resolve(), isDone: !hasMembers || !isOnline, isComplete: people.isComplete, isGuest: false };
+  const made = { at: performance.now(), done: Promise.resolve(), isDone: !hasMembers || !isOnline, isComplete: false, isGuest: false };
   if (made.isDone) return made;
   const answers = Promise.all([ask("ROSTER", { query: word }), isAddressee && isName(name) ? ask("USERS", { names: [name] }) : undefined]).then(([page, online]) => {
     people.add(page.people ?? []);
@@ -55,7 +55,7 @@ export function searched(word, isAddressee = false) {
 }
 
 /** Whether the page has loaded everybody who is called `name`. @param {string} name */
-export const knowsAllCalled = (name) => people.isComplete || (chat.session?.isOnline === true && widerKeysOf(name).some((key) => completed.has(key)));
+export const knowsAllCalled = (name) => chat.session?.isOnline === true && widerKeysOf(name).some((key) => completed.has(key));
 
 /** Whether `name` is the user name of an account, of a group, or of a guest in one of the user's rooms. @param {string} name */
 export const isUser = (name) => people.accounts.has(name) || isGroup(name) || [...chat.rooms.values()].some(({ members }) => members.has(name));

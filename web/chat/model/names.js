@@ -12,7 +12,7 @@ export const ASKED_MAX = 50;
 const KEPT_MS = 30_000;
 const KEPT_MAX = 5000;
 
-/** @param {"room" | "person" | "mention"} of @param {string[]} names @returns {Promise<Meaning[]>} empty if the server is too old */
+/** @param {"room" | "person" | "mention"} of @param {string[]} names @returns {Promise<Meaning[]>} empty if the server refuses */
 export const resolve = (of, names) => ask("RESOLVE", { of, names }).then(({ found }) => found, () => []);
 
 class Answers {

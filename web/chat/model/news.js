@@ -25,7 +25,7 @@
  * @property {{id: string, sender: string, messageId: string, seq: number}} deleted
  * @property {{room: Room}} gap some messages are on a server that is gone
  * @property {{id: string, room?: Room, code: string, reason: string, kickedBy?: string}} closed the servers do not let the user into a room
- * @property {{version: string}} upgraded the upgrade to this version is finished
+ * @property {object} noTrial no upgrade is on trial, or the user is not an admin
  * @property {{room: Room, by: string, user: string, reason: string}} kicked
  * @property {{id: string, reason: string}} followRefused
  * @property {{here: {id: string, address: string}, blocked: {id: string, address: string}[], isAddressGone: boolean}} reach

@@ -1,5 +1,4 @@
 // The people that the page knows, and their names. It asks for the names that it meets, and for those that match what the user types.
-// Servers of version 0.3 cannot search, so there a member gets the list of all accounts.
 
 import { Refresher } from "./refresher.js";
 import { ask, changed, chat } from "./state.js";
@@ -14,10 +13,8 @@ const ROLES = { admin: t("admin"), moderator: t("moderator") };
 /** @typedef {{name: string, display_name?: string, role?: string, online?: boolean, disabled?: boolean, restricted?: boolean, bot?: boolean}} Person */
 
 class People {
-  /** Whether the servers have display names, and so edits, reactions and threads. */
+  /** Whether the design has display names, and so edits, reactions and threads. `ring` has none. */
   isTeam = false;
-  /** Whether all accounts are known. */
-  isComplete = false;
   /** Changes whenever a name does. */
   version = 0;
   /** The accounts by user name. @type {Map<string, Person>} */
@@ -35,7 +32,7 @@ class People {
   forget() {
     this.refresher.stop();
     this.refresher = new Refresher(() => this.#load());
-    Object.assign(this, { isTeam: false, isComplete: false, version: this.version + 1, accounts: new Map() });
+    Object.assign(this, { isTeam: false, version: this.version + 1, accounts: new Map() });
     for (const known of [this.#met, this.#wanted, this.#current, this.#bearers]) known.clear();
   }
 
@@ -52,7 +49,7 @@ class People {
 
   /** Resolves when the display names of these users are known, or refused. @param {string[]} names */
   async learn(names) {
-    const missing = [...new Set(names)].filter((name) => name && !this.#current.has(name) && !this.isComplete);
+    const missing = [...new Set(names)].filter((name) => name && !this.#current.has(name));
     while (missing.length > 0 && chat.session.design !== "ring") {
       const asked = missing.splice(0, NAMES_MAX);
       const answer = await ask("PEOPLE", { names: asked }).catch(() => undefined);
@@ -142,7 +139,7 @@ class People {
   }
 
   #want(name) {
-    if (!this.#wanted.has(name) && !this.isComplete) this.refresher.soon();
+    if (!this.#wanted.has(name)) this.refresher.soon();
     this.#wanted.add(name);
   }
 
@@ -153,23 +150,7 @@ class People {
 
   async #load() {
     const { session } = chat;
-    if (!session?.design) return;
-    const all = session.hasMembers === false ? await this.#askAll().catch(() => undefined) : undefined;
-    this.isComplete = all !== undefined;
-    this.isTeam ||= this.isComplete;
-    if (all) this.add(all, [...this.accounts.keys(), ...all.map(({ name }) => name)]);
-    else await this.learn([session.name, ...this.#wanted, ...this.accounts.keys()]);
-  }
-
-  async #askAll() {
-    const found = [];
-    let after;
-    do {
-      const page = await ask("PEOPLE", after && { after });
-      found.push(...(page.people ?? []));
-      after = page.next;
-    } while (after);
-    return found;
+    if (session?.design) await this.learn([session.name, ...this.#wanted, ...this.accounts.keys()]);
   }
 }
 

@@ -45,10 +45,8 @@ export class Room {
   // The members that are away, with the reason; it is empty if only their connection was lost.
   away = new Map();
   moderators = new Set();
-  // The users who may read a locked room, once the servers have told them.
-  invitees;
   topic = "";
-  // The index of the last message that was read; 0 if the marker has only a time, as in the design `ring` and before the rules of 0.9.
+  // The index of the last message that was read; 0 if the marker has only a time, as in the design `ring` and in older data.
   markedIndex = 0;
   // Up to which time and which index the servers know that the user has read.
   toldUntil = 0;
@@ -418,7 +416,7 @@ export class Room {
   // The users who wrote recently and are not present now. In a conversation or a locked room, all its absent users.
   absent() {
     if (this.isPrivate) return this.members.has(this.name) ? [] : [this.name];
-    const invited = this.invitees ?? this.listing?.invited;
+    const invited = this.listing?.invited;
     if (invited && (this.isGroup || this.isLocked)) return invited.filter((name) => !this.members.has(name)).sort();
     const names = new Set();
     for (let at = this.messages.length - 1; at >= 0 && names.size < 12 && at > this.messages.length - 500; at -= 1) {

@@ -1,4 +1,4 @@
-// The user's rooms. The servers keep those of an account, with their counts. For guests, `ring` and older servers the browser does.
+// The user's rooms. The servers keep those of an account, with their counts. For guests and in `ring`, the browser does.
 //
 //   welcome ──▶ ROOMS ──┬── answered: list the rooms, join them without history, move the browser's rooms to the servers once
 //                       └── no account, or refused: join the browser's rooms with their history, and count that
@@ -90,7 +90,6 @@ export class Roster {
     this.#read(room);
     this.#followChosen();
     this.watchPartners();
-    if (room.isLocked && !chat.session.hasMembers) this.refresher.soon();
   }
 
   /** Reads a room that was held. @param {Room} room */
@@ -147,7 +146,7 @@ export class Roster {
     this.#drop(id);
     if (!this.isKept || room.isPrivate || room.isVisited) return;
     const unfollow = () => this.#follow(id, { remove: true });
-    if (chat.session.hasMembers && !room.isGroup) this.edit(room, { leave: true }).catch(unfollow);
+    if (!room.isGroup) this.edit(room, { leave: true }).catch(unfollow);
     else unfollow();
   }
 
@@ -178,18 +177,10 @@ export class Roster {
 
   /** Makes a room. @param {string} title @param {boolean} isPrivate @returns {Promise<string>} its id */
   async make(title, isPrivate) {
-    try {
-      const { room_id: made } = await this.#change("ROOM", { title, private: isPrivate });
-      const room = this.enter(made);
-      if (!room.listing) room.list({ followed: true, private: isPrivate, moderates: true, title, members: 1 });
-      return made;
-    } catch (error) {
-      // While a server of version 0.3 is a member, a room has only a name.
-      const name = title.toLowerCase().replace(/\s+/g, "-");
-      const isOld = error.code === "UNKNOWN_TYPE" || error.cause === "needs_upgrade";
-      if (!isOld || !isName(name)) throw error;
-      return isPrivate ? this.create([], name) : name;
-    }
+    const { room_id: made } = await this.#change("ROOM", { title, private: isPrivate });
+    const room = this.enter(made);
+    if (!room.listing) room.list({ followed: true, private: isPrivate, moderates: true, title, members: 1 });
+    return made;
   }
 
   endGreeting() {
@@ -198,11 +189,11 @@ export class Roster {
     changed();
   }
 
-  /** Makes a private room, or without `id` a group. @param {string[]} members @param {string} [id] @returns {Promise<string>} its id */
-  async create(members, id) {
-    const { room_id: made } = await this.#change("CREATE", { members }, id);
+  /** Makes a group. @param {string[]} members @returns {Promise<string>} its id */
+  async create(members) {
+    const { room_id: made } = await this.#change("CREATE", { members });
     const room = this.enter(made);
-    if (!room.listing) room.list({ followed: true, private: true, group: !id, invited: [chat.session.name, ...members].sort() });
+    if (!room.listing) room.list({ followed: true, private: true, group: true, invited: [chat.session.name, ...members].sort() });
     return made;
   }
 
@@ -261,10 +252,6 @@ export class Roster {
     const room = chat.present;
     if (room.isVisited) await this.#look(room);
     if (room.held && room.listing && !room.isVisited) this.release(room);
-    if (!listings || !room.isLocked || session.hasMembers) return;
-    const { rooms = [] } = await ask("ROOMS", undefined, room.id).catch(() => ({}));
-    room.invitees = rooms[0]?.invited;
-    changed();
   }
 
   async #askAll() {

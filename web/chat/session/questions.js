@@ -26,5 +26,5 @@ export const login = (content) => [{ type: "ACCOUNT", content }, { kind: "login"
 /** Which of the users `names` are connected, now and whenever one comes or goes. @type {(names: string[]) => Question} */
 export const users = (names) => [{ type: "USERS", content: { names, watch: true } }, { kind: "users", names }];
 
-/** The same for an account, in batches. The answer also shows whether the server has members. @type {(names: string[]) => Question} */
+/** The same for an account, in batches. @type {(names: string[]) => Question} */
 export const presence = (names) => [{ type: "PRESENCE", content: { names } }, { kind: "presence" }];

@@ -10,8 +10,8 @@
 // page) and `next`: undefined, {move: reason} or {end: reason, code}. The caller handles them in this order.
 
 import { READERS } from "./answers.js";
-import { causeOf } from "./cause.js";
 import { Detours } from "./detours.js";
+import { siteUrlOf } from "./refusals.js";
 import { Requests, isSentOnce } from "./requests.js";
 import { beginResume, endResume, sharePosition } from "./resumption.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
@@ -59,9 +59,8 @@ export class Session {
     this.address = null;
     this.server = "";
     this.design = "";
-    // Whether rooms have titles and lasting members: for an account, once its server has answered PRESENCE. False if it has refused.
-    /** @type {boolean | undefined} */
-    this.hasMembers = undefined;
+    // Whether rooms have titles and lasting members: for an account, once its server has answered PRESENCE.
+    this.hasMembers = false;
     // The wait that the last server requested, in milliseconds.
     this.pause = 0;
   }
@@ -336,12 +335,13 @@ export class Session {
     if (after !== undefined) this.#ask({ type: "RESUME", content: { after } }, { kind: "resume" });
   }
 
-  // RESUME or PRESENCE, or an error in its place. Servers of version 0.3 know neither.
+  // RESUME or PRESENCE, or an error in its place.
   #onMembership(request, message) {
     const { type, content } = message;
-    const isResume = request?.kind === "resume";
-    if (!isResume || content?.code === "UNKNOWN_TYPE") this.hasMembers = type !== "ERROR";
-    if (!isResume) return this.#tell("presence", { online: content?.online, offline: content?.offline, cards: content?.cards });
+    if (request?.kind !== "resume") {
+      if (type !== "ERROR") this.hasMembers = true;
+      return this.#tell("presence", { online: content?.online, offline: content?.offline, cards: content?.cards });
+    }
     for (const room of endResume(this.#rooms, message)) this.#ask({ type: "LEAVE_ROOM", room_id: room }, { kind: "leave", room });
     return this.isOnline ? undefined : this.#goOnline();
   }
@@ -388,11 +388,11 @@ export class Session {
   #onError({ message_id: id, content }) {
     const code = String(content?.code ?? "UNKNOWN");
     const reason = String(content?.reason ?? t("the server refused without a reason"));
-    const { cause, siteUrl } = causeOf(content ?? {});
+    const siteUrl = siteUrlOf(content);
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
     const request = this.#requests.take(id);
     const isHello = request?.kind === "hello";
-    const newUrl = cause === "superseded" ? siteUrl : undefined;
+    const newUrl = content?.cause === "superseded" ? siteUrl : undefined;
     const isRetryable = content?.retryable === true;
     // A server takes no client now. The user is told if another one will not help.
     if (isHello && isRetryable && (this.#detours.turnedAway(this.address) || code === "TOO_MANY_LOGINS")) this.#tell("paused", { code, reason, newUrl });
@@ -409,13 +409,13 @@ export class Session {
     } else if (request?.kind === "resume" || (request?.kind === "presence" && !isRetryable)) this.#onMembership(request, { type: "ERROR", content });
     else if (request?.kind === "probe" || request?.kind === "servers") return;
     else if (request?.kind === "login") this.#tell("login", { reason, isRetryable });
-    else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason, cause);
+    else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason);
     else if (code === "HELLO_TIMEOUT" || (isRetryable && code !== "STORAGE_FULL")) {
       if (isSentOnce(request)) this.#refuse(request, code, reason);
       else if (request?.kind === "inquiry") this.#requests.hold(request);
       this.#move(reason);
     } else if (isHello) this.#end(code, reason, siteUrl);
-    else if (request?.message) this.#refuse(request, code, reason, cause);
+    else if (request?.message) this.#refuse(request, code, reason);
     else if (request) this.#onJoinRefused(request, code, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id, chat: this.unsent.get(id) });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
@@ -447,8 +447,8 @@ export class Session {
     this.#tell("refused", {});
   }
 
-  #refuse({ asker }, code, reason, cause) {
-    if (asker) this.#tell("inquiry", { asker, error: { code, reason, cause } });
+  #refuse({ asker }, code, reason) {
+    if (asker) this.#tell("inquiry", { asker, error: { code, reason } });
     else this.#tell("refused", { reason });
   }
 

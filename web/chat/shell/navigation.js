@@ -1,6 +1,5 @@
 // Where the user is: opens rooms, conversations, threads and links, and obeys the commands that are typed in a room.
 
-import { home } from "../model/home.js";
 import { pause, setStatus } from "../account/status.js";
 import { proposal } from "../account/user_name.js";
 import { closeList, listCovers, mainList, showList } from "../lists/side_panel.js";
@@ -271,9 +270,8 @@ export const showPollDialog = async (question) => (await import("../messages/pol
 /** @param {string} title */
 export function makePrivateRoom(title) {
   const use = async (names) => {
-    const { roster, session: { hasMembers } } = chat;
-    open(await (hasMembers ? roster.make(title, true) : roster.create(names, title)));
-    if (hasMembers && names.length > 0) invite(chat.present, names).catch(({ reason }) => warn(t("Not invited: {{reason}}.", { reason })));
+    open(await chat.roster.make(title, true));
+    if (names.length > 0) invite(chat.present, names).catch(({ reason }) => warn(t("Not invited: {{reason}}.", { reason })));
   };
   const note = t("Admins can read private rooms, too.");
   choosePeople({ title: t("Who may read {{room}}, besides you?", { room: `#${isolated(title)}` }), note, verb: () => t("Make the private room"), use });
@@ -285,7 +283,7 @@ export const mayInvite = (room) =>
 
 export function showInvitation() {
   const room = chat.present;
-  const without = chat.session.hasMembers ? chat.members.of(room) : room.isLocked ? room.invitees : [...room.members];
+  const without = chat.members.of(room);
   const inviteNew = async (typed) => new (await import("../admin/admin.js")).Administration(chat.session.name).showInvitation(typed, room);
   const verb = (names) => (names.length > 0 ? t("Invite") : "");
   choosePeople({ title: t("Invite to {{room}}", { room: room.title }), without, verb, use: (names) => invite(room, names), inviteNew: chat.role === "admin" ? inviteNew : undefined });
@@ -309,7 +307,7 @@ function refusalOf(wish) {
 function grant(wish, user, words, refuse) {
   const { present, roster } = chat;
   if (wish === "help") showDialog($("help"));
-  else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow(), home.hasRules0_9), isTyped: true });
+  else if (wish === "remind") editTimer({ ...reminderIn(words, chatNow(), true), isTyped: true });
   else if (wish === "call") $("start-call").click();
   else if (wish === "poll") showPollDialog(words);
   else if (wish === "dm") showPeople();

@@ -97,7 +97,7 @@ export const newsView = {
   deleted: onDeleted,
   gap: ({ room }) => warn(t("Some messages of {{room}} are on a server that is gone. They return with it.", { room: room.title })),
   closed: onClosed,
-  upgraded: () => document.querySelector("#admin form[name=upgrade]")?.remove(),
+  noTrial: () => document.querySelector("#admin form[name=upgrade]")?.remove(),
   kicked: ({ room, by, user, reason }) => say(`${t("{{moderator}} removed {{name}} from {{room}}.", { moderator: isolated(nameOf(by)), name: isolated(nameOf(user)), room: room.title })} ${isolated(reason)}`),
   followRefused: ({ id, reason }) => warn(t("{{room}}: {{reason}}", { room: `#${labelOf(id)}`, reason })),
   reach: async (reach) => showRisk(reach, await isUntrusted),

@@ -187,7 +187,6 @@ export class Search {
     const { isDue, next, incomplete, error } = this.#search;
     const count = this.#results.size;
     if (isDue) return t("Searching…");
-    if (error?.code === "UNKNOWN_TYPE") return t("This server cannot search yet. It needs a newer version.");
     if (error) return t("Not searched: {{reason}}.", { reason: error.reason });
     if (incomplete && count === 0) return t("Nothing so far. Not all messages have been searched yet.");
     if (incomplete) return tn("{{count}} result so far. Not all messages have been searched yet.", "{{count}} results so far. Not all messages have been searched yet.", { count });

@@ -25,7 +25,7 @@ const servedRelease = () => fetch(".", { signal: AbortSignal.timeout(FETCH_MS) }
 /** @type {{oldest?: string, dismissed?: string}} */
 const versions = {};
 
-/** @param {string} [oldest] the lowest version among the live servers; servers before 0.7 do not send it */
+/** @param {string} [oldest] the lowest version among the live servers */
 export async function offerReload(oldest) {
   versions.oldest = oldest;
   const isOffered = isNewer(oldest) && oldest !== versions.dismissed && isNewer(await servedRelease());
