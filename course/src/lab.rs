@@ -119,7 +119,7 @@ impl Lab {
 
     /// The lab's files as they are below `folder`.
     pub(crate) fn read(&self, folder: &Path) -> Result<Solution> {
-        self.files.iter().map(|file| Ok((file.clone(), read(&locate(folder, file))?))).collect()
+        self.files.iter().map(|file| Ok((file.clone(), read(&folder.join(file))?))).collect()
     }
 
     /// What the student starts with.
@@ -156,17 +156,6 @@ impl Lab {
     }
 }
 
-/// Where `folder` has a lab's `file`.
-pub(crate) fn locate(folder: &Path, file: &Path) -> PathBuf {
-    let (current, earlier) = (folder.join(file), earlier_path(file).map(|path| folder.join(path)));
-    earlier.filter(|earlier| earlier.exists() && !current.exists()).unwrap_or(current)
-}
-
-/// In copies and handouts of 0.7.0 and earlier, all small programs are in `textbook/`.
-pub(crate) fn earlier_path(file: &Path) -> Option<PathBuf> {
-    file.strip_prefix(PROGRAMS).ok().map(|rest| Path::new("textbook").join(rest))
-}
-
 /// Without the byte order mark and the carriage returns that editors and Git may add on Windows.
 fn read(file: &Path) -> Result<String> {
     let text = fs::read_to_string(file).map_err(|error| at(file, error))?;
@@ -182,21 +171,6 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::tree::write_if_changed;
-
-    #[test]
-    fn a_copy_from_an_earlier_release_is_read_at_its_own_paths() {
-        let labs = Lab::all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).unwrap();
-        let lab = labs.iter().find(|lab| lab.name == "gossip").unwrap();
-        let copy = tempfile::tempdir().unwrap();
-        let (copy, file) = (copy.path(), Path::new("course/programs/gossip/src/plumtree.rs"));
-        assert!(lab.read(copy).unwrap_err().to_string().contains("programs"));
-
-        write_if_changed(&copy.join("textbook/gossip/src/plumtree.rs"), b"earlier").unwrap();
-        assert_eq!(lab.read(copy).unwrap()[file], "earlier");
-        write_if_changed(&copy.join(file), b"current").unwrap();
-        assert_eq!(lab.read(copy).unwrap()[file], "current");
-    }
 
     #[test]
     fn the_markers_and_wrong_solutions_of_every_lab_still_apply() {

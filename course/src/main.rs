@@ -140,7 +140,7 @@ fn grade(root: &Path, lab: &Lab, options: &[&str]) -> Result<bool> {
     } else {
         // The compiler names the files as they are in the workspace, where the solution is.
         let in_copy = |text: String, file: &PathBuf| {
-            let path = lab::locate(&from, file);
+            let path = from.join(file);
             text.replace(&file.display().to_string(), &path.display().to_string())
         };
         print!("{}", lab.files.iter().fold(report.to_string(), in_copy));

@@ -9,7 +9,7 @@ use super::program::{RECORD, Record};
 use super::upload::{Files, Upload};
 use super::{Grade, Outcome, PROJECTS, SUBMISSION_BYTES_MAX, Step, archive, names};
 use crate::given::Given;
-use crate::lab::{self, Lab};
+use crate::lab::Lab;
 use crate::tree;
 
 /// One place that has the work.
@@ -28,7 +28,7 @@ pub(super) fn lab(upload: &Upload, lab: &Lab, given: &Given) -> Step<Vec<Found>>
     let marker = format!("// LAB {}:", lab.name);
     let find = |file: &PathBuf| {
         let found = upload.files.iter().filter_map(|(path, on_disk)| {
-            let top = top_of(path, file).or_else(|| top_of(path, &lab::earlier_path(file)?));
+            let top = top_of(path, file);
             let has_name = file.ends_with(original_name(path));
             // The graders have files of the same names.
             let is_loose = || {
