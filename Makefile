@@ -48,10 +48,9 @@ textbook: ### run three nodes until ctrl-c, and say how to chat and which one to
 	@cargo build --locked --package textbook
 	@NODE_TARGET=textbook CLIENT_TARGET=textbook-client exec sh textbook/cluster.sh "$${CARGO_TARGET_DIR:-target}/debug/textbook" 7101 7102 7103 $(OPTIONS)
 
-# After ctrl-z and `bg`, the signal TTIN would suspend a node again, because the node waits for `quit`.
 textbook1: ### run one node, for three terminals; also textbook2 and textbook3
 textbook1 textbook2 textbook3:
-	@trap '' TTIN; exec $(TEXTBOOK) server $(@:textbook%=n%) --port $(@:textbook%=710%) $(OPTIONS)
+	@exec $(TEXTBOOK) server $(@:textbook%=n%) --port $(@:textbook%=710%) $(OPTIONS)
 
 textbook-client: ### chat through the textbook, in ROOM as NAME
 	@exec $(TEXTBOOK) client $(call quote,$(or $(NAME),guest)) --room $(call quote,$(ROOM)) $(OPTIONS)

@@ -25,9 +25,8 @@ help:
 cluster:
 	@exec cargo run --config 'target."cfg(unix)".runner = "sh cluster.sh"' -- $(PORT1) $(PORT2) $(PORT3) $(OPTIONS)
 
-# After ctrl-z and `bg`, the signal TTIN would suspend a node again, because the node waits for `quit`.
 node1 node2 node3: node%:
-	@trap '' TTIN; exec cargo run -- server n$* --port $(PORT$*) $(OPTIONS)
+	@exec cargo run -- server n$* --port $(PORT$*) $(OPTIONS)
 
 client:
 	@exec cargo run -- client $(call quote,$(NAME)) --room $(call quote,$(ROOM)) $(OPTIONS)

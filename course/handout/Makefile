@@ -76,9 +76,8 @@ raft1 raft2 raft3: raft%:
 
 # The small programs. Their clients also chat through your servers.
 
-# After ctrl-z and `bg`, the signal TTIN would suspend a node again, because the node waits for `quit`.
 textbook1 textbook2 textbook3: textbook%:
-	@trap '' TTIN; exec $(call given,textbook) server n$* --port $(word $*,$(NODE_PORTS)) --discovery-port $(DISCOVERY) $(OPTIONS)
+	@exec $(call given,textbook) server n$* --port $(word $*,$(NODE_PORTS)) --discovery-port $(DISCOVERY) $(OPTIONS)
 
 textbook-client node-client:
 	@exec $(call given,textbook) client $(call quote,$(NAME)) --room $(call quote,$(ROOM)) --discovery-port $(DISCOVERY) $(OPTIONS)

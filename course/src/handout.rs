@@ -20,7 +20,7 @@ const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/playground/src/lecture.rs course/playground/src/page course/playground/src/world \
     web/cluster/colours.css web/cluster/marks.js \
     textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
-    textbook/src/cli.rs textbook/src/main.rs textbook/src/terminal.rs textbook/src/threads.rs \
+    textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs \
     course/programs/wire course/programs/total-order course/programs/gossip/Cargo.toml course/programs/gossip/src";
 
 /// Files and folders that get another path.
@@ -40,7 +40,7 @@ const RAFT: &str = "cli client failover message time_sync";
 const LIBRARY: &str = "//! The textbook without its server's threads.\n\n\
     #![allow(unused, reason = \"only those threads and the solutions use some parts\")]\n\n\
     pub mod cli;\npub mod client;\npub mod domain;\npub mod error;\npub mod network;\n\
-    pub mod server;\nmod terminal;\npub mod threads;\n";
+    pub mod server;\npub mod threads;\n";
 
 /// Whether `root` is a handout. Students do the labs there in place.
 pub(crate) fn is_handout(root: &Path) -> bool {

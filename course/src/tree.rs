@@ -14,7 +14,7 @@ const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE build.rs
 
 /// What a lab in the small programs needs, besides its own folder: those programs, and the grader.
 const SMALL_LAB: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml course/Cargo.toml \
-    course/src course/grader textbook/Cargo.toml textbook/src textbook/tests/textbook/no_dead_code.rs \
+    course/src course/grader textbook/Cargo.toml textbook/src \
     course/programs/wire course/programs/total-order course/programs/gossip/Cargo.toml \
     course/programs/gossip/src";
 

@@ -64,6 +64,20 @@ class Copy(unittest.TestCase):
         subprocess.run(["cargo", "fmt", "--check"], cwd=self.copy, env=ENV, check=True)
         subprocess.run(["cargo", "clippy", "--quiet", "--all-targets", "--", "-D", "warnings"], cwd=self.copy, env=ENV, check=True)
 
+    def test_the_program_uses_all_its_code(self):
+        # The compiler takes all that a library exports for used. In a program, only what `main` can reach is used.
+        program = shutil.copytree(self.copy, self.folder / "program", copy_function=shutil.copy)
+        modules = re.findall(r"(?m)^pub (mod \w+;)", (program / "src/lib.rs").read_text())
+        (program / "src/lib.rs").unlink()
+        (program / "src/main.rs").write_text("\n".join(["#![forbid(dead_code)]", *modules, "fn main() { cli::main(); }"]))
+        subprocess.run(["cargo", "check", "--quiet"], cwd=program, env=ENV, check=True)
+
+    def test_the_algorithms_have_no_clock_thread_or_socket(self):
+        algorithms = ["causal_multicast_handler", "election_module", "failure_detector", "metadata_store"]
+        for file in [*(self.copy / "src/domain").iterdir(), *(self.copy / f"src/server/{name}.rs" for name in algorithms)]:
+            code = re.sub(r"//.*", "", file.read_text().split("#[cfg(test)]")[0])
+            self.assertNotRegex(code, r"::now\b|\.elapsed\(|\bthreads?::|\bnet::|Mutex|HashMap|HashSet", file.name)
+
     def test_it_has_the_licence_the_format_and_the_versions_of_the_repository(self):
         for file in ("LICENSE", "rustfmt.toml"):
             self.assertEqual((self.copy / file).read_text(), (ROOT / file).read_text())

@@ -1,4 +1,4 @@
-"""A node of the textbook reads `quit` only from an input that is meant for it. `make textbook-copy-test` runs this."""
+"""A node of the textbook in a shell's terminal. `make textbook-copy-test` runs this."""
 
 import os
 import re
@@ -6,7 +6,6 @@ import select
 import shlex
 import signal
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
@@ -16,20 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "textbook"
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 ENV = {**os.environ, "CARGO_TARGET_DIR": str(TARGET), "MAKEFLAGS": "", "RUST_LOG": "info", "TERM": "dumb", "HISTFILE": ""}
-# Starts a command, and asks the user when the node has decided about its input.
-LAUNCHER = """
-import subprocess, sys
-node = subprocess.Popen(sys.argv[1:], stderr=subprocess.PIPE, text=True)
-try:
-    next(line for line in node.stderr if "reads no input" in line)
-    print("the launcher has read", input("Which " + "node? "))
-finally:
-    node.terminate()
-    node.wait()
-"""
 
 
-@unittest.skipUnless(sys.platform == "linux", "only Linux tells whose an input is")
 class Input(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -77,35 +64,23 @@ class Input(unittest.TestCase):
                 self.sees("n1 has stopped")
                 self.shell_answers()
 
-    def test_a_node_in_the_background_runs_and_leaves_the_terminal_to_the_shell(self):
+    def test_a_node_without_input_runs_and_leaves_the_terminal_to_the_shell(self):
         for command in (self.program, self.make):
-            self.type(f"{command} &\n")
-            self.sees("reads no input")
+            self.type(f"{command} </dev/null &\n")
+            self.sees("n1 leads n1")
             self.shell_answers()
             self.type("kill %%; wait\n")
-
-    def test_a_launcher_keeps_its_terminal_and_its_pipe(self):
-        for command in (self.program, self.make):
-            launcher = [sys.executable, "-c", LAUNCHER, *shlex.split(command)]
-            self.type(f"{shlex.join(launcher)}\n")
-            self.sees("Which node")
-            self.type("n1\n")
-            self.sees("the launcher has read n1")
-            said = subprocess.check_output(launcher, cwd=FOLDER, env=ENV, input="n2\n", text=True, timeout=60)
-            self.assertIn("the launcher has read n2", said)
 
     def test_a_launcher_stops_a_node_through_the_nodes_own_pipe(self):
         for command in (self.program, self.make):
             done = subprocess.run(shlex.split(command), cwd=FOLDER, env=ENV, input="quit\n", capture_output=True, text=True, timeout=60, check=True)
             self.assertIn("n1 has stopped", done.stderr)
 
-    def test_a_node_of_make_serves_after_bg_and_quits_after_fg(self):
+    def test_a_paused_node_quits_after_fg(self):
         self.type(f"{self.make}\n")
         self.sees("n1 leads n1")
         self.type("\x1a")
         self.sees("Stopped")
-        self.type(f"bg; echo Lunch? | {self.program.replace('server n1', 'client alice')}\n")
-        self.sees("alice: Lunch")
         self.type("fg\n")
         self.sees("make node1")
         self.type("quit\n")

@@ -1,17 +1,17 @@
 //! The command line.
 
-use std::io::Write;
+use std::io::{self, BufRead, IsTerminal, Write};
 use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::UNIX_EPOCH;
 use std::{env, thread};
 
-use log::{info, warn};
+use log::warn;
 
 use crate::client::{ChatClient, ClientConfig, console};
 use crate::error::{Error, Result};
-use crate::server::{ServerConfig, ServerNode, SlowLink};
-use crate::{terminal, threads};
+use crate::server::{ServerConfig, ServerNode};
+use crate::threads;
 
 const USAGE: &str = "\
 usage: textbook server ID [OPTIONS]
@@ -22,19 +22,19 @@ options of both:
   --discovery-port PORT  the first of the 8 UDP ports for discovery (default: 5100)
 options of a server:
   --port PORT            the TCP port (default: any free one)
-  --public-port PORT     the TCP port to announce, if a proxy stands in front of the server
+  --public-port PORT     the TCP port to announce instead: tests and graders put a proxy there
   --delay ID:SECONDS     delay the chat messages on the link from that server, by at most 255 s
 options of a client:
   --room ROOM            the first room (default: lobby)
   --server IP:PORT       the first server, such as 127.0.0.1:7101 (default: the room's host)
 
 Type quit to stop a server, and /quit to stop a client. Ctrl-d stops either.
-A server does not read an input that it shares with a script, or a terminal after &.
+In a script or with &, start a server with </dev/null. It then runs until it is killed.
 RUST_LOG=debug also shows each probe of an election and each delivery.";
 
 #[derive(Debug)]
 enum Command {
-    Server(ServerConfig, Option<SlowLink>),
+    Server(ServerConfig),
     Client(ClientConfig),
     Help,
 }
@@ -55,40 +55,34 @@ pub fn main() -> ExitCode {
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::Server(config, slow_link) => serve(config, slow_link),
+        Command::Server(config) => serve(config),
         Command::Client(config) => console::run(ChatClient::new(config)?),
-        Command::Help => Ok(writeln!(std::io::stdout(), "{USAGE}")?),
+        Command::Help => Ok(writeln!(io::stdout(), "{USAGE}")?),
     }
 }
 
 /// A server's `main` thread: starts the node, and stops it again.
 ///
-/// * Waits for: the line `quit`, if the input is meant for this process.
+/// * Waits for: the line `quit`.
 /// * Locks: the node, while it starts the other threads and while it signals the stop.
 /// * Ends: when it has joined all other threads. Without a `quit`, it never ends.
-fn serve(config: ServerConfig, slow_link: Option<SlowLink>) -> Result<()> {
-    if let Some(slow_link) = slow_link {
-        slow_link.install();
-    }
-    ServerNode::start(config)?;
+fn serve(config: ServerConfig) -> Result<()> {
+    let node = ServerNode::start(config)?;
     wait_for_quit();
-    ServerNode::stop_all()
+    node.stop()
 }
 
 fn wait_for_quit() {
-    if terminal::input_is_ours() {
-        for line in terminal::lines() {
-            match line.trim() {
-                "quit" | "/quit" => return,
-                "" => {}
-                _ => warn!("a server knows only one command: quit"),
-            }
+    for line in io::stdin().lock().split(b'\n').map_while(io::Result::ok) {
+        match line.trim_ascii() {
+            b"quit" | b"/quit" => return,
+            b"" => {}
+            _ => warn!("a server knows only one command: quit"),
         }
-    } else {
-        info!("this node reads no input, and runs until it is killed");
     }
-    // No `quit` can come. The process would end with its main thread, so that thread waits for ever.
-    loop {
+    // A terminal's input ends with ctrl-d, which means `quit`. The end of a file or a pipe does not.
+    // The process would end with its main thread, so that thread then waits for ever.
+    while !io::stdin().is_terminal() {
         thread::park();
     }
 }
@@ -116,23 +110,21 @@ fn parse(args: &[String]) -> Result<Command> {
         [_, name, ..] if name.starts_with("--") => {
             return Err(misuse("the ID or NAME comes first"));
         }
-        [role, id, rest @ ..] if role == "server" => {
-            (Command::Server(ServerConfig::new(id), None), rest)
-        }
+        [role, id, rest @ ..] if role == "server" => (Command::Server(ServerConfig::new(id)), rest),
         [role, id, rest @ ..] if role == "client" => (Command::Client(ClientConfig::new(id)), rest),
         _ => return Err(misuse("expected `server ID` or `client NAME`")),
     };
     for option in options.chunks(2) {
         match (&mut command, option[0].as_str()) {
-            (Command::Server(server, _), "--ip") => server.ip = value(option)?,
-            (Command::Server(server, _), "--discovery-port") => {
+            (Command::Server(server), "--ip") => server.ip = value(option)?,
+            (Command::Server(server), "--discovery-port") => {
                 server.discovery_port = value(option)?;
             }
-            (Command::Server(server, _), "--port") => server.port = value(option)?,
-            (Command::Server(server, _), "--public-port") => {
+            (Command::Server(server), "--port") => server.port = value(option)?,
+            (Command::Server(server), "--public-port") => {
                 server.public_port = Some(value(option)?);
             }
-            (Command::Server(_, slow_link), "--delay") => *slow_link = Some(value(option)?),
+            (Command::Server(server), "--delay") => server.slow_link = Some(value(option)?),
             (Command::Client(client), "--ip") => client.ip = value(option)?,
             (Command::Client(client), "--discovery-port") => client.discovery_port = value(option)?,
             (Command::Client(client), "--room") => client.room_id = value(option)?,
@@ -163,7 +155,7 @@ mod tests {
 
     #[test]
     fn both_programs_stay_on_loopback_by_default() {
-        let Ok(Command::Server(server, _)) = parse_line("server n1 --port 7101") else { panic!() };
+        let Ok(Command::Server(server)) = parse_line("server n1 --port 7101") else { panic!() };
         let Ok(Command::Client(client)) = parse_line("client alice") else { panic!() };
         assert!(server.ip.is_loopback() && client.ip.is_loopback());
         assert_eq!((server.port, client.room_id.as_str()), (7101, "lobby"));

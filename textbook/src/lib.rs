@@ -1,4 +1,4 @@
-//! A distributed chat, written to be read: each class of the class diagram is one file.
+//! A distributed chat, written to be read: each class of the class diagram has a file of its name.
 //!
 //! ```text
 //!   alice ── n1 ────── n2 ── bob     Servers find each other by UDP and connect by TCP.
@@ -22,5 +22,4 @@ pub mod domain;
 pub mod error;
 pub mod network;
 pub mod server;
-mod terminal;
 pub mod threads;

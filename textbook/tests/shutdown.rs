@@ -2,10 +2,6 @@
 //!
 //! This test counts the threads and the open files of its process, so it is a program of its own.
 
-// Not `expect`: Clippy reports this lint here only while the textbook is a part of a workspace.
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(clippy::disallowed_methods, reason = "it waits for real threads")]
-
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
@@ -63,7 +59,7 @@ fn a_hundred_stops_leave_no_thread_and_no_port() {
 fn start_cluster(first: u16, log: &Receiver<String>) -> Vec<RunningNode> {
     let start = |(id, port)| {
         let config = ServerConfig { port, discovery_port: first, ..ServerConfig::new(id) };
-        ServerNode::start_with_handle(config).unwrap()
+        ServerNode::start(config).unwrap()
     };
     let nodes = iter::zip(IDS, first..).map(start).collect();
     // The nodes would announce themselves only after half a second.

@@ -37,6 +37,7 @@ pub(crate) fn manual() -> Vec<Page> {
         "tests/README.md",
         "textbook/README.md",
         "textbook/class-diagram.md",
+        "textbook/reading.md",
         "web/README.md",
     ];
     let others = others.map(PathBuf::from);

@@ -123,7 +123,6 @@ impl ChatClient {
     /// Ends the present connection, and joins the room at its host. Returns the id of that server.
     ///
     /// It tries many times, because the servers need a moment to replace a dead host.
-    #[expect(clippy::disallowed_methods, reason = "the client has nothing else to do meanwhile")]
     pub fn join_room(&mut self, room_id: &str) -> Result<String> {
         names::check_name(room_id)?;
         if room_id != self.room.room_id {

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use super::SlowLink;
 use crate::network::UDPHandler;
 
 /// The settings of one server.
@@ -13,10 +14,12 @@ pub struct ServerConfig {
     pub ip: Ipv4Addr,
     /// The TCP port at which it listens. With 0 the operating system chooses.
     pub port: u16,
-    /// The port that it announces instead, if a proxy stands in front of it.
+    /// The port that it announces instead. Tests and graders put a proxy there, to delay or cut links.
     pub public_port: Option<u16>,
     /// The first discovery port. Servers with the same one form a cluster.
     pub discovery_port: u16,
+    /// For experiments: the link on which chat messages arrive late.
+    pub slow_link: Option<SlowLink>,
 }
 
 impl ServerConfig {
@@ -28,6 +31,7 @@ impl ServerConfig {
             port: 0,
             public_port: None,
             discovery_port: UDPHandler::DEFAULT_PORT,
+            slow_link: None,
         }
     }
 }

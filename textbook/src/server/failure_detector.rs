@@ -105,7 +105,6 @@ impl FailureDetector {
 }
 
 #[cfg(test)]
-#[expect(clippy::disallowed_methods, reason = "an `Instant` can only be made from the clock")]
 mod tests {
     use super::*;
     use crate::network::Outbox;

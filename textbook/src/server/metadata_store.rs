@@ -67,8 +67,8 @@ impl MetadataStore {
         }
         let host = &self.room_locations[&room_id];
         if *host != new_host {
-            // Two leaders have chosen. Our elections have no numbers, so nobody can tell which
-            // choice is the later one. This server keeps the host that it knows.
+            // Both hosts were chosen, as when a suspended leader returns. Our elections have no
+            // numbers, so nobody can tell which choice is the later one. This server keeps its own.
             info!("{room_id} is hosted by {host}, although {sender_id} says {new_host}");
         }
     }

@@ -40,4 +40,4 @@ pub use ring_neighbor::{RingNeighbor, RingPosition};
 pub use server_node::{ServerNode, SharedNode};
 pub use server_state::ServerState;
 pub use shutdown::RunningNode;
-pub(crate) use slow_link::SlowLink;
+pub use slow_link::SlowLink;

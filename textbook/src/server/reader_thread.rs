@@ -3,17 +3,12 @@
 //! Only this thread adds its connection to the node, and only this thread removes it. Others can at
 //! most close the socket. So the end of an old connection never removes a newer one.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "a thread reads the clock, an algorithm is told the time"
-)]
-
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use log::{debug, info, warn};
 
-use super::{ServerNode, SharedNode, SlowLink};
+use super::{ServerNode, SharedNode};
 use crate::domain::{Message, MessageType, NodeType};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, TCPConnection};
@@ -47,13 +42,14 @@ fn serve(node: &SharedNode, conn: &Arc<TCPConnection>) -> Result<()> {
 
     let id = &hello.sender_id;
     let node_type = admit(&mut node.lock(), &hello, conn)?;
+    let mut slow_link = node.lock().slow_link.clone().filter(|link| link.from == *id);
 
     // Listening returns only when the connection has ended.
-    let callback = |msg| handle_message(node, conn, msg, id, node_type);
-    let end = match SlowLink::from_server(id) {
-        None => ConnectionManager::listen_to_connection(conn, callback),
-        Some(slow_link) => slow_link.listen(conn, callback), // Only in experiments with `--delay`.
-    };
+    let handle = |msg| handle_message(node, conn, msg, id, node_type);
+    let end = ConnectionManager::listen_to_connection(conn, |msg| match &mut slow_link {
+        None => handle(msg),
+        Some(link) => link.pass(msg, Instant::now()).into_iter().for_each(handle),
+    });
 
     forget(&mut node.lock(), id, node_type);
     end

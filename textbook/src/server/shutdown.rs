@@ -78,7 +78,6 @@ struct StartedThread {
 
 impl StartedThread {
     /// Makes the blocking call return. It also works if the thread has not yet reached that call.
-    #[expect(clippy::disallowed_methods, reason = "it sleeps between two datagrams")]
     fn wake(&self) -> Result<()> {
         match &self.blocks_in {
             // The stop channel is one of those that it waits for, so the signal has woken it.

@@ -241,7 +241,6 @@ fn a_delayed_message_arrives_in_the_end() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "elsewhere a server reads its input only under make")]
 fn quit_stops_a_server_and_the_end_of_its_input_does_not() {
     let mut cluster = Cluster::start(&["n1", "n2"]);
     cluster.server("n1").process.close_input();

@@ -1,6 +1,4 @@
 //! Holds the sources against the class diagram, member by member.
-//!
-//! The compiler does the other half: `no_dead_code.rs` builds only if the program uses every member.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -70,11 +68,14 @@ fn program() -> Vec<(PathBuf, String)> {
         .collect()
 }
 
-/// The code of the file that is named after the class.
+/// The code of the file that is named after the class, and of the folder with that name.
 fn source(class: &str) -> String {
-    let name = format!("{}.rs", snake_case(class));
-    let file = program().into_iter().find(|(path, _)| path.ends_with(&name));
-    file.unwrap_or_else(|| panic!("{class} has no file {name}")).1
+    let name = snake_case(class);
+    let is_its = |path: &Path| path.with_extension("").ends_with(&name);
+    let files = program().into_iter().filter(|(path, _)| path.ancestors().take(2).any(is_its));
+    let code: String = files.map(|(_, code)| code).collect();
+    assert!(!code.is_empty(), "{class} has no file {name}.rs");
+    code
 }
 
 /// The fields or the variants of a class, without attributes and commas.
@@ -133,6 +134,8 @@ fn check_method(class: &str, member: &str) {
     if source.contains(&format!("#[doc(alias = \"{name}\")]\n    pub fn ")) {
         return;
     }
+    // A private method that another file of its class calls is `pub(super)`.
+    let source = source.replace("pub(super) ", "");
     let start =
         format!("    {}fn {}", if member.starts_with('+') { "pub " } else { "" }, snake_case(name));
     let mut rests = source.lines().filter_map(|line| line.strip_prefix(&start));

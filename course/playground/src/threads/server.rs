@@ -86,7 +86,7 @@ pub(crate) fn serve(id: &str, discovery_port: u16) -> Result<()> {
     static LOGGER: Logger = Logger { is_frozen: AtomicBool::new(false) };
     log::set_logger(&LOGGER).map_err(|error| error.to_string())?;
     log::set_max_level(log::LevelFilter::Trace);
-    ServerNode::start(ServerConfig { discovery_port, ..ServerConfig::new(id) })?;
+    let _node = ServerNode::start(ServerConfig { discovery_port, ..ServerConfig::new(id) })?;
     for _ in io::stdin().lines().map_while(io::Result::ok) {
         LOGGER.is_frozen.store(true, Ordering::Relaxed);
     }

@@ -1,9 +1,12 @@
 //! Tests of the node without its threads: they call what the threads would call.
 
-#![expect(clippy::disallowed_methods, reason = "an `Instant` can only be made from the clock")]
+use std::ops::ControlFlow;
+use std::time::Instant;
 
+use super::messages::ROOMS_MAX;
 use super::*;
-use crate::network::{TCPConnection, connected_pair};
+use crate::domain::{Discovery, Message, MessageType, NodeType};
+use crate::network::connected_pair;
 
 /// A node that runs no thread but the sender, and so broadcasts nothing.
 pub(in crate::server) fn node(id: &str) -> ServerNode {
@@ -87,6 +90,18 @@ fn only_the_leader_spreads_the_rooms_and_moves_those_of_a_dead_server() {
     node.remove_server("n2");
     assert_eq!(hosts(&mut node, ServerState::Leader), "n3 n3 n1");
     assert_eq!(node.number_of_rooms, 2);
+}
+
+#[test]
+fn a_followers_entry_counts_only_if_its_host_is_alive() {
+    let mut node = node_with_peers("n3", &["n1"]);
+    for (room_id, host) in [("lobby", "n2"), ("rust", "n1")] {
+        let update = Message::in_room(MessageType::MetadataUpdate, "n1", room_id);
+        let update = Message { content: host.into(), ..update };
+        node.process_message(update, "n1", NodeType::Server, Instant::now()).unwrap();
+    }
+    assert!(node.managed_rooms.keys().eq(["lobby", "rust"]));
+    assert!(node.metadata_store.room_locations.keys().eq(["rust"]));
 }
 
 #[test]

@@ -11,12 +11,13 @@ pub type SharedNode = std::sync::Arc<parking_lot::Mutex<ServerNode>>;
 
 impl ServerNode {
     /// Says where to find a server.
-    pub fn start(_: ServerConfig) -> Result<()> {
+    pub fn start(_: ServerConfig) -> Result<ServerNode> {
         let remedy = "ours is only in bin/, and `make node1` runs yours";
         Err(Error::Invalid(format!("this server is the first project: {remedy}")))
     }
 
-    pub(crate) fn stop_all() -> Result<()> {
+    /// Is never called, because `start` fails.
+    pub fn stop(self) -> Result<()> {
         Ok(())
     }
 }
