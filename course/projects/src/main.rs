@@ -158,7 +158,7 @@ fn grade<M: Protocol>(
     options: &Options,
     play: impl Fn(&Stage<M>, &[String], &Options) -> Outcome<Findings>,
 ) -> Outcome<bool> {
-    // Grades from before the stages 0 and 5 to 7 existed stay comparable: those count only on request.
+    // Raft's core is the stages 1 to 4. The others count only on request.
     let counts = |stage: &Stage<M>| match options.stage {
         Some(name) => name == stage.name || name == ALL,
         None => stage.number > 0 && simulation::seed_count(stage.name).is_none(),

@@ -13,6 +13,7 @@ use super::view::View;
 use crate::checks::{Breach, Observer, Rule};
 use crate::message::{AppendEntries, Body, Entry, Message};
 
+pub(crate) const FIELDS: Rule = Rule(0, 1, "frames and their fields");
 const ONE_VOTE: Rule = Rule(1, 5, "one vote in a term");
 pub(crate) const ELECTION_SAFETY: Rule = Rule(1, 6, "Election Safety");
 pub(crate) const LEADER_COMPLETENESS: Rule = Rule(2, 1, "Leader Completeness");
@@ -91,10 +92,13 @@ impl Observer<Message> for Safety {
         server.reads.restart();
     }
 
-    fn sent(&mut self, from: &str, to: &str, Message { body, .. }: &Message) -> Verdict {
+    fn sent(&mut self, from: &str, to: &str, Message { from: named, body }: &Message) -> Verdict {
         let learned =
             if let Body::AppendEntries(it) = body { self.history.learn(it) } else { Ok(()) };
         let Some(server) = self.servers.get_mut(from) else { return Ok(()) };
+        FIELDS.require(named == from, || {
+            format!("{from} sends a message whose `from` is {named:.64?}, and not its own id.")
+        })?;
         server.view.sent(from, body, &self.history);
         match *body {
             Body::RequestVote { term, .. } => self.votes(from, from, term),

@@ -17,6 +17,9 @@ pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
         if panic.contains("not yet implemented") {
             return Some(format!("{id} has reached a todo!(): {panic}"));
         }
+        if !run.has_started.get() {
+            return Some(format!("{id} has panicked: {panic}"));
+        }
         return Some(format!(
             "A thread of {id} has panicked: {panic}\nIf that is a reader that dies with its \
              client: a failed read or write is the normal end of a connection."
@@ -28,6 +31,7 @@ pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
             return (!output.is_empty()).then(|| format!("{id} last printed:\n{output}"));
         }
     }
+    run.has_started.get().then_some(())?;
     let answers = |id: &str| ping::<M>(run.ports.of(id)).is_ok();
     let id = servers.iter_mut().find_map(|(id, server)| {
         (!server.is_paused && server.check(id).is_ok() && !answers(id)).then_some(id)

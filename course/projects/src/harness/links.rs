@@ -12,9 +12,9 @@ use std::{iter, mem, thread};
 
 use parking_lot::Mutex;
 
-use super::Protocol;
 use super::frame::Frame;
 use super::trace::{Fate, Trace};
+use super::{Breach, Protocol};
 
 /// The most delayed messages on one connection. Beyond that, its sender has to wait.
 const DELAYED_MAX: usize = 1024;
@@ -110,10 +110,15 @@ impl<M: Protocol> Links<M> {
         self.state.lock().connections.iter().filter(|c| c.pair() == pair(a, b)).count()
     }
 
+    /// The address of the proxy in front of `id`, if it has one.
+    pub(crate) fn proxy_of(&self, id: &str) -> Option<SocketAddr> {
+        self.state.lock().proxies.get(id).copied()
+    }
+
     /// The address of the proxy in front of `id`. The first call starts it.
     pub(super) fn proxy(&self, id: &str, target: SocketAddr) -> io::Result<SocketAddr> {
-        if let Some(address) = self.state.lock().proxies.get(id) {
-            return Ok(*address);
+        if let Some(address) = self.proxy_of(id) {
+            return Ok(address);
         }
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let (address, links, id) = (listener.local_addr()?, self.clone(), id.to_string());
@@ -140,8 +145,16 @@ impl<M: Protocol> Links<M> {
 
     fn serve(&self, socket: TcpStream, id: String, target: SocketAddr) -> Option<()> {
         let first = self.trace.read(&format!("A peer of {id}"), &socket)?;
+        let sender = first.message.sender();
+        if sender == id || self.proxy_of(sender).is_none() {
+            let text = format!(
+                "A connection to {id} begins with a message from {sender:.64?}, which is no other server's id."
+            );
+            self.trace.report(Breach { rule: Some(M::FRAMING), ..text.into() });
+            return None;
+        }
         let sockets = [socket, self.is_open().then(|| TcpStream::connect(target))?.ok()?];
-        let connection = Arc::new(Connection { ids: [first.message.sender().into(), id], sockets });
+        let connection = Arc::new(Connection { ids: [sender.into(), id], sockets });
         self.state.lock().connections.push(Arc::clone(&connection));
         thread::scope(|scope| {
             scope.spawn(|| self.forward(&connection, 1, None));
@@ -237,7 +250,8 @@ mod tests {
         // The run's time stays at zero, so no calm begins.
         trace.start += Duration::from_secs(3600);
         let (links, server) = (Links::new(trace.into()), TcpListener::bind("127.0.0.1:0").unwrap());
-        let proxy = links.proxy("n2", server.local_addr().unwrap()).unwrap();
+        let [_, proxy] =
+            ["n1", "n2"].map(|id| links.proxy(id, server.local_addr().unwrap()).unwrap());
         thread::spawn(move || {
             let frames = (0..400).flat_map(|n| frame::encode(&Message::with_body(kind, "n1", &n)));
             TcpStream::connect(proxy).unwrap().write_all(&frames.collect::<Vec<_>>()).unwrap();

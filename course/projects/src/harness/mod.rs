@@ -38,6 +38,8 @@ pub(crate) trait Protocol: Clone + Serialize + DeserializeOwned + Send + 'static
     type Observer: Observer<Self>;
     /// The rule that a malformed frame breaks.
     const FRAMING: Rule;
+    /// Whether a message may lack the fields for which `Deserialize` has a default.
+    const HAS_OPTIONAL_FIELDS: bool;
 
     /// The author. The first message on a connection tells the proxy who has opened it.
     fn sender(&self) -> &str;

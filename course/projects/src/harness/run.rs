@@ -223,6 +223,8 @@ impl<M: Protocol> Run<M> {
         loop {
             self.check_health()?;
             let result = attempt();
+            // A message that ends the wait is judged before the scenario cites its next rule.
+            self.trace.check()?;
             let first = *first.get_or_insert_with(|| self.trace.len());
             if result.is_ok() || start.elapsed() >= PATIENCE || !self.has_time() {
                 self.waited_from.set(result.is_err().then_some(first));

@@ -5,7 +5,7 @@ use super::steps::{
     KITCHEN, LOBBY, THREE, accepted_peer, chat, client, client_of_both, in_kitchen, mesh, peer,
     sees, start, texts,
 };
-use super::{Run, Stage};
+use super::{Run, Stage, resume};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
@@ -16,6 +16,8 @@ pub(super) const STAGE: Stage = Stage {
         ("6.1, 6.4 and 6.5", "peers get new messages at once, and missing ones by SYNC", multicast),
         ("6.2 and 6.3", "each room has its own duplicates and its own queue", two_queues),
         ("6.1, 6.4 and 6.5", "each peer hears of each room", two_peers),
+        ("6.6", "a client that resumes gets the room's clock first", resume::clock),
+        ("6.7", "a client's SYNC brings what the server lacks", resume::resend),
         ("6.3", "no answer overtakes its question on a slow link", slow_link),
         (
             "6.4 and 6.5",
@@ -33,8 +35,9 @@ fn hold_back(run: &Run) -> Outcome {
     let question = chat("alice", "Lunch?", &[("alice", 1)]);
     let answer = chat("bob", "Yes", &[("alice", 1), ("bob", 1)]);
     let thanks = chat("alice", "Good", &[("alice", 2), ("bob", 1)]);
+    let hello = chat("carol", "Hello", &[("carol", 1)]);
     run.cite("6.3");
-    for message in [&thanks, &answer, &answer, &chat("carol", "Hello", &[("carol", 1)])] {
+    for message in [&thanks, &answer, &answer, &hello] {
         n1.send(message);
     }
     sees(
@@ -43,6 +46,11 @@ fn hold_back(run: &Run) -> Outcome {
         &["Hello"],
         "A message is held back until its causes are delivered, and only then.",
     )?;
+    let complaint = "n2 sends no SYNC whose clock counts just the delivered message.";
+    run.cite("6.4").wait(complaint, || {
+        n3.take(|m| m.message_type == MessageType::Sync && m.vector_clock == hello.vector_clock)
+    })?;
+    run.cite("6.3");
     n1.send(&question);
     let rule = "Look at the hold-back queue again after every delivery.";
     sees(run, &dave, &["Hello", "Lunch?", "Yes", "Good"], rule)?;
@@ -50,14 +58,15 @@ fn hold_back(run: &Run) -> Outcome {
     for message in [&question, &thanks, &chat("carol", "Yes", &[("carol", 2)])] {
         n1.send(message);
     }
-    sees(
-        run,
-        &dave,
-        &["Hello", "Lunch?", "Yes", "Good", "Yes"],
-        "The clock tells what is a duplicate.",
-    )?;
+    let history = ["Hello", "Lunch?", "Yes", "Good", "Yes"];
+    sees(run, &dave, &history, "The clock tells what is a duplicate.")?;
     run.cite("6.1")
-        .during(300, "n2 passes on a CHAT that came from a peer.", || texts(&n3).is_empty())
+        .during(300, "n2 passes on a CHAT that came from a peer.", || texts(&n3).is_empty())?;
+
+    let erin = client(run.cite("6.3"), "erin", "n2")?;
+    sees(run, &erin, &history, "A message that was held back enters the history too.")?;
+    n3.send(&Message::in_room(MessageType::Sync, "n3", LOBBY));
+    sees(run.cite("6.5"), &n3, &history, "A SYNC is answered from the history, oldest first.")
 }
 
 fn two_queues(run: &Run) -> Outcome {

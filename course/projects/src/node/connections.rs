@@ -1,5 +1,7 @@
 //! Stage 1: the accept thread, and a reader thread for each connection.
 
+use serde_json::json;
+
 use super::message::MessageType::{Heartbeat, JoinRoom};
 use super::steps::{LOBBY, client, confirmed, entrance, request, start};
 use super::{Run, Stage};
@@ -50,7 +52,17 @@ fn pieces(run: &Run) -> Outcome {
         }
         confirmed(run, &client, JoinRoom, LOBBY)?;
     }
-    Ok(())
+    run.trace.note("carol leaves out her empty fields, and adds an unknown one");
+    let carol = run.connect("carol", "n1")?;
+    for message in entrance("carol", LOBBY) {
+        run.trace.arrow("carol", "n1", &message);
+        let mut fields = json!(message).as_object().cloned().unwrap_or_default();
+        fields.retain(|_, value| *value != json!("") && *value != json!({}));
+        fields.insert("mood".into(), json!([1]));
+        carol.send_bytes(&encode(&fields));
+    }
+    confirmed(run, &carol, JoinRoom, LOBBY)
+        .map_err(|error| error + " A message may lack its empty fields, and have unknown ones.")
 }
 
 fn bad_connections(run: &Run) -> Outcome {

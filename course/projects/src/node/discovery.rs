@@ -2,8 +2,8 @@
 
 use super::message::{Discovery, NodeType};
 use super::steps::{
-    AS_TEXT, DISCOVERY_PORTS, Udp, announcement, introduced, keep_alive, mesh, peer, silent_peer,
-    start,
+    AS_TEXT, DISCOVERY_PORTS, Udp, announcement, describes, introduced, keep_alive, mesh, peer,
+    silent_peer, start,
 };
 use super::{Run, Stage};
 use crate::harness::{Outcome, require};
@@ -31,18 +31,18 @@ fn announces(run: &Run) -> Outcome {
         [("first", Udp::bind(run, Some(0))?), ("last", Udp::bind(run, Some(DISCOVERY_PORTS - 1))?)];
     start(run.cite("3.1"), &["n1"])?;
     run.cite("3.2");
-    let public = run.proxy("n1")?.port();
+    let public = run.proxy("n1")?;
     for count in 0..3 {
         for (name, udp) in &ends {
             let complaint = format!(
                 "The {name} discovery port has got {count} announcements. Repeat them, to all eight ports."
             );
-            let (_, body) = run.wait(&complaint, || udp.receive(name))?;
-            let is_right = matches!(body, Discovery::Server(info) if (&*info.server_id, &*info.ip_address, info.port) == ("n1", "127.0.0.1", public));
-            require(
-                is_right,
-                format!("n1 must announce its id, 127.0.0.1 and its --public-port, {public}."),
-            )?;
+            let (sender, body) = run.wait(&complaint, || udp.receive(name))?;
+            require(sender == "n1", "n1's announcement must have sender_id n1.")?;
+            let Discovery::Server(info) = body else {
+                return Err("The body of an announcement is `Server`.".into());
+            };
+            describes(&info, "n1", public, "The announcement")?;
         }
     }
     let listener = run.listen("n2")?;

@@ -1,12 +1,13 @@
 //! Stage 5: Hirschberg-Sinclair. First the grader plays the neighbours; then whole rings elect.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 use std::{iter, thread};
 
 use super::message::Direction::{self, Left, Right};
 use super::message::ElectionMessage::{self, Leader, Probe, Reply};
-use super::message::{Discovery, Election, Message, MessageType};
-use super::steps::{AS_TEXT, LOBBY, THREE, Udp, peer, returning_peer, start};
+use super::message::{Discovery, Election, Message, MessageType, ServerInfo};
+use super::steps::{AS_TEXT, LOBBY, THREE, Udp, describes, peer, returning_peer, start};
 use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
 
@@ -44,8 +45,8 @@ fn tell(peer: &Actor, ring: &[&str], step: ElectionMessage) {
 
 /// Whether the peer has received `step` on the ring of three. Each message counts once.
 fn has(peer: &Actor, step: &ElectionMessage) -> bool {
-    peer.take(|m| m.body().is_ok_and(|body: Election| body.0 == AS_TEXT && body.1 == *step))
-        .is_some()
+    let is_step = |(ring, own): Election| ring == AS_TEXT && own == *step;
+    peer.take(|m| m.message_type == MessageType::Election && m.body().is_ok_and(is_step)).is_some()
 }
 
 fn gets(run: &Run, peer: &Actor, step: ElectionMessage, rule: &str) -> Outcome {
@@ -69,8 +70,15 @@ fn relay(run: &Run) -> Outcome {
     gets(run, &n10, probe("n3", 1, 2, Left), "A probe travels 2^k hops.")?;
     tell(&n3, &AS_TEXT, probe("n3", 3, 7, Left));
     gets(run, &n10, probe("n3", 3, 8, Left), "A probe travels 2^k hops.")?;
-    tell(&n10, &AS_TEXT, reply("n3", 1, Right));
-    gets(run.cite("5.5"), &n3, reply("n3", 1, Right), "Another candidate's reply is passed on.")?;
+    tell(&n10, &AS_TEXT, probe("n3", 2, 2, Right));
+    gets(run, &n3, probe("n3", 2, 3, Right), "A probe keeps its direction.")?;
+    tell(&n10, &AS_TEXT, probe("n3", 1, 2, Right));
+    gets(run, &n10, reply("n3", 1, Left), "A reply has the opposite direction of its probe.")?;
+    for (from, to, k, direction) in [(&n10, &n3, 1, Right), (&n3, &n10, 2, Left)] {
+        let (step, rule) = (reply("n3", k, direction), "Another candidate's reply is passed on.");
+        tell(from, &AS_TEXT, step.clone());
+        gets(run.cite("5.5"), to, step, rule)?;
+    }
 
     tell(&n10, &AS_TEXT, probe("n10", 0, 1, Right));
     run.cite("5.4").during(
@@ -131,6 +139,9 @@ fn candidate(run: &Run) -> Outcome {
             !has(&n10, &probe("n3", k + 2, 1, Right))
         })?;
     }
+    gets(run.cite("5.2"), &n2, probe("n3", 2, 1, Left), "Each phase probes in both directions.")?;
+    let rule = "A candidate repeats both probes of its present phase.";
+    gets(run.cite("5.8"), &n2, probe("n3", 2, 1, Left), rule)?;
     let won = Leader { id: "n3".into() };
     run.require("5.6", !has(&n10, &won), "n3 says that it leads before its probe has returned.")?;
     tell(&n2, &AS_TEXT, probe("n3", 2, 3, Right));
@@ -162,12 +173,11 @@ fn candidate(run: &Run) -> Outcome {
     gets(run.cite("5.6"), &n10, won, "The second election ends as the first did.")
 }
 
-fn claim(id: &str, ring: String) -> String {
-    format!("{id} leads {ring}")
-}
+/// The sender of an answer to a client, and the servers that it lists.
+type Claim = (String, BTreeMap<String, ServerInfo>);
 
 /// What these servers answer a client that looks for the leader.
-fn claims(run: &Run, servers: &[&str]) -> Outcome<Vec<String>> {
+fn claims(run: &Run, servers: &[&str]) -> Outcome<Vec<Claim>> {
     // A new socket gets no late answer to an earlier request.
     let udp = Udp::bind(run, None)?;
     let request = Message::with_body(MessageType::Discovery, "alice", &Discovery::Client);
@@ -175,26 +185,41 @@ fn claims(run: &Run, servers: &[&str]) -> Outcome<Vec<String>> {
     thread::sleep(Duration::from_millis(400));
     let mut claims = Vec::new();
     for (id, body) in iter::from_fn(|| udp.receive("alice")).take(100) {
-        if let Discovery::Rooms { servers, .. } = body {
-            claims.push(claim(&id, servers.into_keys().collect::<Vec<_>>().join(" ")));
+        if let Discovery::Rooms { rooms, servers } = body {
+            // The textbook lists its rooms, and passes the stage too.
+            if !rooms.iter().all(|room| room["room_id"].is_string() && room.get("host").is_some()) {
+                run.trace.report(format!("{id} lists rooms. Leave `rooms` empty."));
+            }
+            claims.push((id, servers));
         }
     }
-    claims.sort();
+    claims.sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(claims)
 }
 
 /// Waits until the last server of each ring, and no other, answers a client with that ring.
 fn led(run: &Run, rings: &[&[&str]]) -> Outcome {
-    let expected: Vec<_> =
-        rings.iter().map(|ring| claim(ring[ring.len() - 1], ring.join(" "))).collect();
-    run.eventually(|| {
+    let text = |id: &str, ring: &[&str]| format!("{id} leads {}", ring.join(" "));
+    let expected: Vec<_> = rings.iter().map(|ring| text(ring[ring.len() - 1], ring)).collect();
+    let claims = run.eventually(|| {
         let claims = claims(run, &rings.concat())?;
+        let told: Vec<_> = claims
+            .iter()
+            .map(|(id, servers)| text(id, &Vec::from_iter(servers.keys().map(String::as_str))))
+            .collect();
         let rule = "Each change of the ring starts a new election, and only its winner answers.";
-        require(
-            claims == expected,
-            format!("A client is told {claims:?}, not {expected:?}. {rule}"),
-        )
-    })
+        require(told == expected, format!("A client is told {told:?}, not {expected:?}. {rule}"))?;
+        Ok(claims)
+    })?;
+    for (leader, servers) in &claims {
+        for id in rings.concat().into_iter().filter(|id| servers.contains_key(*id)) {
+            // A server that the grader plays has no proxy.
+            let public = run.links.proxy_of(id).unwrap_or_else(|| run.ports.of(id));
+            describes(&servers[id], id, public, &format!("{leader}'s answer to a client"))
+                .inspect_err(|_| _ = run.cite("5.9"))?;
+        }
+    }
+    Ok(())
 }
 
 fn come_and_die(run: &Run) -> Outcome {

@@ -4,8 +4,10 @@ mod causal_chat;
 mod connections;
 mod discovery;
 mod election;
+mod fields;
 mod heartbeats;
 pub(crate) mod message;
+mod resume;
 mod shared_node;
 mod steps;
 mod watch;
@@ -31,6 +33,7 @@ pub(crate) const STAGES: &[Stage] = &[
 impl Protocol for Message {
     type Observer = watch::Watch;
     const FRAMING: harness::Rule = harness::Rule(1, 1, "frames");
+    const HAS_OPTIONAL_FIELDS: bool = true;
 
     fn sender(&self) -> &str {
         &self.sender_id
@@ -42,7 +45,13 @@ impl Protocol for Message {
         let details = match self.message_type {
             MessageType::Chat if self.is_error() => Ok(format!("error: {content:.60}")),
             MessageType::Chat => Ok(format!("'{:.20}' {vector_clock:?}", content.trim_end())),
+            MessageType::Sync if let Ok(chat) = self.body::<Message>() => {
+                Ok(format!("with {}", chat.label()?))
+            }
             MessageType::Sync => Ok(format!("{room_id} {vector_clock:?}")),
+            MessageType::JoinRoom if !vector_clock.is_empty() => {
+                Ok(format!("{room_id} {vector_clock:?}"))
+            }
             MessageType::Heartbeat => self.body().map(|_: Heartbeat| String::new()),
             MessageType::Election => {
                 self.body().map(|(ring, step): Election| format!("{step:?} in {}", ring.join(" ")))

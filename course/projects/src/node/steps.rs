@@ -1,6 +1,6 @@
 //! The steps of which the scenarios of the first project consist.
 
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::time::Instant;
 
 use super::message::{Discovery, Heartbeat, Message, MessageType, NodeType, ServerInfo};
@@ -89,9 +89,21 @@ pub(super) fn introduced(run: &Run, peer: &Actor) -> Outcome {
         peer.server, peer.name
     );
     let first = run.wait(&complaint, || peer.take(|_| true))?;
+    let (MessageType::Discovery, Ok(Discovery::Server(info))) = (first.message_type, first.body())
+    else {
+        return Err(complaint);
+    };
+    describes(&info, &peer.server, run.proxy(&peer.server)?, "The announcement on the connection")
+}
+
+/// Checks that `info` is what the server `id` must announce. `place` says where it was found.
+pub(super) fn describes(info: &ServerInfo, id: &str, public: SocketAddr, place: &str) -> Outcome {
+    let ServerInfo { server_id, ip_address, port, .. } = info;
     require(
-        matches!(first.body(), Ok(Discovery::Server(info)) if info.server_id == peer.server),
-        complaint,
+        server_id == id && *ip_address == public.ip().to_string() && *port == public.port(),
+        format!(
+            "{place} has {server_id:.64} at {ip_address:.64}:{port}, not {id} at {public}, which is its --public-port."
+        ),
     )
 }
 
@@ -211,6 +223,9 @@ impl Udp<'_> {
         };
         let message: Message = serde_json::from_slice(&buffer[..length]).map_err(report).ok()?;
         self.run.trace.arrow(&message.sender_id, name, &message);
+        if message.message_type != MessageType::Discovery {
+            self.run.trace.report("The message_type of a datagram must be DISCOVERY.".to_string());
+        }
         Some((message.sender_id.clone(), message.body().ok()?))
     }
 }

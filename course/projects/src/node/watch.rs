@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::fields::Written;
 use super::message::ElectionMessage::{Leader, Probe};
 use super::message::{Discovery, Election, Message, MessageType, VectorClock};
 use super::steps::LOBBY;
@@ -15,6 +16,7 @@ const CAUSAL_ORDER: Rule = Rule(6, 3, "causal order");
 #[derive(Default)]
 pub(crate) struct Watch {
     servers: BTreeMap<String, Server>,
+    written: Written,
 }
 
 #[derive(Default)]
@@ -46,7 +48,10 @@ impl Observer<Message> for Watch {
     }
 
     fn sent(&mut self, from: &str, to: &str, message: &Message) -> Result<(), Breach<Message>> {
-        let Some(server) = self.servers.get_mut(from) else { return Ok(()) };
+        let Some(server) = self.servers.get_mut(from) else {
+            self.written.note(message);
+            return Ok(());
+        };
         let kind = message.message_type;
         if message.room_id == LOBBY {
             for (id, shown) in &message.vector_clock {
@@ -71,7 +76,8 @@ impl Observer<Message> for Watch {
             }
             _ => None,
         };
-        verdict.unwrap_or(Ok(())).map_err(|breach| breach.about(move |it| it.message_type == kind))
+        let verdict = self.written.check(from, message).and(verdict.unwrap_or(Ok(())));
+        verdict.map_err(|breach| breach.about(move |it| it.message_type == kind))
     }
 
     fn arrived(&mut self, from: &str, to: &str, message: &Message) {

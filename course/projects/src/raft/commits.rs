@@ -1,9 +1,9 @@
 //! The scenarios of stage 2 in which n1 leads followers that the grader plays.
 
-use super::Run;
 use super::message::Body;
 use super::puppets::{Puppets, entry};
 use super::steps::{FIVE, THREE, confirms, shows, texts};
+use super::{Run, fields};
 use crate::harness::Outcome;
 
 fn commits_nothing(run: &Run, complaint: &str) -> Outcome {
@@ -32,12 +32,17 @@ pub(super) fn second_term(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &FIVE)?;
     let first = puppets.elect(&["n2", "n3"])?;
     run.cite("2.3");
-    puppets.propose(&["n2"], first)?;
+    let alice = puppets.propose(&["n2"], first)?;
     run.cite("2.7");
     puppets.acknowledge("n2", first, 2)?;
     commits_nothing(run, "n1 commits an entry that no majority has.")?;
     let between = first.saturating_add(100);
     puppets.append("n3", between, (0, 0), &[entry(between, 2, "other")], 0)?;
+    let answer = run
+        .cite("2.9")
+        .wait("n1 no longer leads, and lets alice wait.", || alice.take(|_| true))?;
+    fields::is_refusal(&answer.body, &[None, Some("n3")], "n1 no longer leads")?;
+    run.cite("2.7");
 
     let second = puppets.elect(&["n4", "n5"])?;
     puppets.follow("n4", second, 1, 2)?;

@@ -3,6 +3,7 @@
 mod clients;
 mod commits;
 mod election;
+mod fields;
 mod framing;
 #[path = "../../../programs/raft/src/message.rs"]
 pub(crate) mod message;
@@ -18,7 +19,7 @@ pub(crate) mod watch;
 
 use message::{Body, Entry, Message};
 
-use crate::checks::safety::Safety;
+use crate::checks::safety::{FIELDS, Safety};
 use crate::harness::{self, Outcome, Protocol, Rule};
 
 type Run = harness::Run<Message>;
@@ -38,7 +39,8 @@ pub(crate) const STAGES: &[Stage] = &[
 
 impl Protocol for Message {
     type Observer = Safety;
-    const FRAMING: Rule = Rule(0, 1, "frames and their fields");
+    const FRAMING: Rule = FIELDS;
+    const HAS_OPTIONAL_FIELDS: bool = false;
 
     fn sender(&self) -> &str {
         &self.from

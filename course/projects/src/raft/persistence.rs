@@ -10,7 +10,7 @@ use super::steps::{
     THREE, UNSORTED, Writer, agree, leader, restart, restart_at_rest, shows, start, status, texts,
     without,
 };
-use super::{Run, Stage};
+use super::{Run, Stage, fields};
 use crate::checks::history::Point;
 use crate::harness::{Outcome, require};
 
@@ -124,6 +124,7 @@ fn whole_texts(run: &Run) -> Outcome {
             })?;
         let complaint = "After the restart, n1 shows other texts than it has acknowledged. Look at how you write and load them.";
         run.require("3.1", shown == written, complaint)?;
+        fields::shows_its_entries(run)?;
     }
     Ok(())
 }

@@ -27,9 +27,10 @@ pub(super) struct Puppets<'a> {
     accepted: RefCell<VecDeque<TcpStream>>,
 }
 
-/// An entry with a message of alice.
+/// An entry with a message of alice. Its time needs more than 32 bits, as a real one does.
 pub(super) fn entry(term: u64, seq: u64, text: &str) -> Entry {
-    Entry { term, post: Some(Post { client: "alice".into(), seq, text: text.into(), time: 0 }) }
+    let time = 1_700_000_000_123 + seq.cast_signed();
+    Entry { term, post: Some(Post { client: "alice".into(), seq, text: text.into(), time }) }
 }
 
 pub(super) fn request_vote(term: u64, (last_log_index, last_log_term): Point) -> Body {

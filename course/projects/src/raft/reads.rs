@@ -5,7 +5,7 @@
 use super::message::Body;
 use super::puppets::{Puppets, entry};
 use super::steps::{FIVE, THREE, Writer, call, leader, restart_at_rest, send, start, without};
-use super::{Actor, Run, Stage};
+use super::{Actor, Run, Stage, fields};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
@@ -27,9 +27,6 @@ const TEMPTATION_MILLIS: u64 = 300;
 fn follower(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     puppets.append("n2", 100, (0, 0), &[entry(100, 1, "a")], 1)?;
-    let answer = call(run.cite("6.1"), "n1", Body::ReadLatest { after: 0 })?;
-    let complaint = "n1 does not lead, and must answer READ_LATEST with NOT_LEADER.";
-    require(matches!(answer, Body::NotLeader { .. }), complaint)?;
     let probe = |id, term, round| {
         puppets.ask(id, Body::Probe { term, round }, |body| match body {
             Body::Probed { round, .. } => Some(round),
@@ -38,7 +35,11 @@ fn follower(run: &Run) -> Outcome {
     };
     run.cite("6.4");
     require(probe("n2", 200, 7)? == 7, "n1 must answer with the round of the PROBE.")?;
-    require(probe("n3", 150, 7)? == 0, "n1 must refuse the PROBE of an old term with the round 0.")
+    require(
+        probe("n3", 150, 7)? == 0,
+        "n1 must refuse the PROBE of an old term with the round 0.",
+    )?;
+    fields::refusals(run.cite("6.1"), &puppets, &Body::ReadLatest { after: 0 })
 }
 
 /// Sends n1 a `READ_LATEST`, and waits until each follower gets a round above `earlier` in `term`.
@@ -126,11 +127,11 @@ fn new_leader(run: &Run) -> Outcome {
     )
 }
 
-fn is_refused(run: &Run, client: &Actor) -> Outcome {
+fn is_refused(run: &Run, client: &Actor, leaders: &[Option<&str>]) -> Outcome {
     let (name, server) = (&client.name, &client.server);
     let complaint = format!("{server} no longer leads, and must answer {name} with NOT_LEADER.");
     let answer = run.cite("6.1").wait(&complaint, || client.take(|_| true))?;
-    require(matches!(answer.body, Body::NotLeader { .. }), complaint)
+    fields::is_refusal(&answer.body, leaders, &format!("{server} no longer leads"))
 }
 
 fn deposed(run: &Run) -> Outcome {
@@ -138,7 +139,7 @@ fn deposed(run: &Run) -> Outcome {
     let term = puppets.lead(&["n2"])?;
     let (bob, _) = read(run, &puppets, "bob", (term, 0))?;
     puppets.tell("n2", Body::Probed { term: term.saturating_add(100), round: 0 })?;
-    is_refused(run, &bob)
+    is_refused(run, &bob, &[None])
 }
 
 fn leads_again(run: &Run) -> Outcome {
@@ -183,5 +184,5 @@ fn cut_off(run: &Run) -> Outcome {
     read_at(&others)?;
     run.idle(TEMPTATION_MILLIS)?;
     run.links.heal();
-    is_refused(run, &bob)
+    is_refused(run, &bob, &[None, Some(others[0]), Some(others[1])])
 }

@@ -3,10 +3,9 @@
 use super::message::Body;
 use super::puppets::{Puppets, entry, request_vote};
 use super::steps::{
-    FIVE, THREE, Writer, addresses, agree, call, kept, leader, send, shows, start, start_with,
-    without,
+    FIVE, THREE, Writer, addresses, agree, leader, send, shows, start, start_with, without,
 };
-use super::{Run, Stage, commits};
+use super::{Run, Stage, commits, fields};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
@@ -28,6 +27,11 @@ pub(super) const STAGE: Stage = Stage {
         ("2.7 and 2.9", "a commit needs three of five servers", commits::majority::<5>),
         ("1.2 and 2.7", "a leader counts nothing from an earlier term", commits::second_term),
         ("2.3 and 2.4", "a leader brings an empty log up to date", commits::catch_up),
+        (
+            "2.2, 2.3, 2.8 and 2.9",
+            "a POST keeps its fields on its way into the chat",
+            fields::posts,
+        ),
         ("2.7", "neither half of four servers commits", halves),
     ],
 };
@@ -63,13 +67,8 @@ fn follower(run: &Run) -> Outcome {
     expect(800, (3, 500), &replacement, 3, Some(4), "")?;
     expect(900, (5, 700), &[], 3, None, "A conflict also removes all later entries.")?;
 
-    let is_exact = kept(run.cite("2.8"), "n1")?.1.iter().all(|post| post.time == 0);
-    require(is_exact, "n1 shows another `time` than the entry has. Only the leader sets it.")?;
-    let answer = call(run.cite("2.2"), "n1", Body::Post { seq: 1, text: "Hi".into() })?;
-    require(
-        matches!(answer, Body::NotLeader { .. }),
-        "n1 does not lead, and must answer POST with NOT_LEADER.",
-    )
+    fields::shows_its_entries(run.cite("2.8"))?;
+    fields::refusals(run.cite("2.2"), &puppets, &Body::Post { seq: 1, text: "Hi".into() })
 }
 
 fn up_to_date(run: &Run) -> Outcome {
@@ -128,9 +127,8 @@ fn minority(run: &Run) -> Outcome {
             .wait(&format!("{old} no longer leads, and lets {name} wait."), || {
                 client.take(|_| true)
             })?;
-        let complaint =
-            format!("{name}'s message never reached a majority, so the answer must be NOT_LEADER.");
-        require(matches!(answer.body, Body::NotLeader { .. }), complaint)?;
+        let reason = format!("{old} no longer leads, and {name}'s message has no majority");
+        fields::is_refusal(&answer.body, &[None, Some(others[0]), Some(others[1])], &reason)?;
     }
     let chat = agree(run.cite("2.8"), &THREE, &[alice])?;
     require(

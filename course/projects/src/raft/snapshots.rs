@@ -6,7 +6,7 @@ use super::message::{Body, Entry, Message};
 use super::persistence::bytes_in;
 use super::puppets::{Puppets, append_entries, entry, request_vote};
 use super::steps::{THREE, Writer, kept, leader, restart, restart_at_rest, send, start, without};
-use super::{Run, Stage, timers};
+use super::{Run, Stage, fields, timers};
 use crate::checks::history::{Point, snapshot_of};
 use crate::harness::{Outcome, require};
 
@@ -125,6 +125,7 @@ fn restarts(run: &Run) -> Outcome {
     ends(run.cite("7.1"), "n1", (8, 7), "")?;
     restart_at_rest(run)?;
     ends(run.cite("7.4"), "n1", (8, 7), "A restart begins with the chat of the snapshot.")?;
+    fields::shows_its_entries(run)?;
 
     run.cite("7.5");
     let complaint = "n1 votes for a log that is behind its own, which ends with its snapshot.";
@@ -219,6 +220,7 @@ fn installs(run: &Run) -> Outcome {
     run.cite("7.7");
     require(install(200, &first[..5])? == Some(5), success)?;
     ends(run, "n1", (5, 4), "A snapshot replaces the chat.")?;
+    fields::shows_its_entries(run)?;
     require(
         has(300, (10, 100))?,
         "n1 has dropped acknowledged entries that continue the snapshot.",

@@ -202,18 +202,21 @@ pub(super) fn agree(run: &Run, ids: &[&str], writers: &[Writer]) -> Outcome<Vec<
     })
 }
 
+/// Names the first field in which two messages differ.
+pub(super) fn difference(one: &Post, other: &Post) -> Option<String> {
+    let (one, other) = (serde_json::json!(one), serde_json::json!(other));
+    let field = ["client", "seq", "text", "time"].into_iter().find(|key| one[key] != other[key])?;
+    let (one, other) = (one[field].to_string(), other[field].to_string());
+    Some(format!("`{field}` is {one:.40}, against {other:.40}"))
+}
+
 /// Names the first position and field in which two servers' chats differ.
 fn compare((one, first): (&str, &[Post]), (other, second): (&str, &[Post])) -> Outcome {
-    for (position, posts) in (1..).zip(first.iter().zip(second)) {
-        let (own, theirs) = (serde_json::json!(posts.0), serde_json::json!(posts.1));
-        for field in ["client", "seq", "text", "time"] {
-            let (own, theirs) = (own[field].to_string(), theirs[field].to_string());
-            require(
-                own == theirs,
-                format!(
-                    "{one} and {other} show different chats: at position {position}, `{field}` is {own:.40} and {theirs:.40}. Apply a post exactly as its entry has it."
-                ),
-            )?;
+    for (position, (own, theirs)) in (1..).zip(first.iter().zip(second)) {
+        if let Some(difference) = difference(own, theirs) {
+            return Err(format!(
+                "{one} and {other} show different chats: at position {position}, {difference}. Apply a post exactly as its entry has it."
+            ));
         }
     }
     let lengths = format!("{} and {} messages", first.len(), second.len());

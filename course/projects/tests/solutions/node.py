@@ -148,6 +148,8 @@ def from_client(name, link, m):
     kind, room = m["message_type"], m["room_id"] and ROOMS[m["room_id"]]
     if kind == "JOIN_ROOM":
         room.members.add(name)
+        if m["vector_clock"]:
+            link.send(message("SYNC", room_id=m["room_id"], vector_clock=dict(room.clock)))
         for each in [message("JOIN_ROOM", room_id=m["room_id"]), *room.history]:
             link.send(each)
     elif kind == "LEAVE_ROOM":
@@ -158,6 +160,8 @@ def from_client(name, link, m):
             return link.send(message("CHAT", content="refused"))
         room.accept(m)
         broadcast(m)  # own
+    elif kind == "SYNC":
+        room.accept(json.loads(m["content"]))
 
 
 def from_peer(name, link, m):

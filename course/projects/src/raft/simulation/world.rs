@@ -231,6 +231,12 @@ impl World<'_> {
     fn route(&mut self, server: usize, number: usize) -> Verdict {
         let (ids, step) = (&FIVE[..self.servers().len()], self.steps.len() - 1);
         for (place, (to, message)) in self.steps[step].sent.iter().enumerate() {
+            if let Body::AppendEntries(request) = &message.body {
+                let mut posts = request.entries.iter().flat_map(|entry| &entry.post);
+                super::REPEATABLE.require(posts.all(|post| post.time == 0), || {
+                    format!("{} gives a post a `time`. In the simulator that is 0.", ids[server])
+                })?;
+            }
             let is_reader = to == "viewer" || READERS.contains(&to.as_str());
             match (
                 ids.iter().position(|id| id == to),
