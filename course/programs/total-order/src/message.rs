@@ -69,7 +69,7 @@ pub enum Message {
     Chat(Id, String),
     /// A text with its sequence number.
     SeqChat(Entry),
-    /// Requests all entries after this sequence number.
+    /// Requests all entries after this sequence number. A client gets its request back after them.
     CatchupReq(u64),
 }
 

@@ -38,8 +38,8 @@ enum Job {
     /// Save the entry, and then show it to the clients.
     Deliver(Entry),
     Send(Vec<SocketAddr>, Message),
-    /// Show these entries to a client, and from now on all new ones.
-    Subscribe(Arc<TCPConnection>, Vec<Entry>),
+    /// Answer a client's `CatchupReq` with these entries, and from now on show it all new ones.
+    Subscribe(Arc<TCPConnection>, u64, Vec<Entry>),
     Refuse(Arc<TCPConnection>, Error),
 }
 
@@ -122,13 +122,14 @@ impl Server {
         debug!("from {from}: {}", envelope.content);
         self.step(|node, now| {
             match (from, message) {
-                (CLIENT, Message::Chat(..)) if node.leader().is_none() => {
-                    return Err(Error::Invalid("there is no leader; write it again".into()));
+                (CLIENT, Message::Chat(_, text)) if node.leader().is_none() => {
+                    let refusal = format!("not delivered, because there is no leader: {text}");
+                    return Err(Error::Invalid(refusal));
                 }
                 (CLIENT, Message::Chat(_, text)) => node.chat(&text),
                 (CLIENT, Message::CatchupReq(last_seq)) => {
                     let missed = node.ordering.get_messages_after(last_seq).to_vec();
-                    self.queue(Job::Subscribe(Arc::clone(conn), missed));
+                    self.queue(Job::Subscribe(Arc::clone(conn), last_seq, missed));
                 }
                 (CLIENT, _) => return Err(Error::Invalid("expected CHAT or CATCHUP_REQ".into())),
                 (_, join @ Message::Join(..)) => node.on_receive_message(from, join, now),
@@ -158,10 +159,11 @@ fn write(id: Id, mut storage: StorageManager, jobs: Receiver<Job>) -> Result<()>
                 }
             }
             Job::Send(addrs, message) => transport.broadcast(&addrs, &message.seal(id))?,
-            Job::Subscribe(conn, missed) => {
+            Job::Subscribe(conn, last_seq, missed) => {
                 for entry in missed {
                     to_clients.send(&conn, &Message::SeqChat(entry).seal(id));
                 }
+                to_clients.send(&conn, &Message::CatchupReq(last_seq).seal(id));
                 clients.push(Arc::downgrade(&conn));
             }
             Job::Refuse(conn, error) => {
