@@ -148,6 +148,16 @@ class Quick(Download):
         self.assertEqual(head[1::3], ["vector-clock", "raft:framing"])
         self.check(rows)
 
+    def test_a_group_with_a_number_keeps_its_loose_file_which_fails_if_it_cannot_start(self):
+        download = self.folder / "canvas.zip"
+        download.write_bytes(zipped({"team_1_4711_98765_raft.py": "import treading", "team_2_4712_98766_report.pdf": "%PDF"}))
+        command = ["make", "--silent", "grade-class", f"FROM={download}", f"TO={self.folder / 'grades'}", "TASKS=raft:framing"]
+        subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+        with (self.folder / "grades/grades.csv").open(encoding="utf-8-sig", newline="") as file:
+            _, first, second = csv.reader(file)
+        self.assertEqual(first, ["team_1_4711", "failed", "0", f"{NOT_STARTED}: ModuleNotFoundError: No module named 'treading'"])
+        self.assertEqual(second, ["team_2_4712", "missing", "0", "There is no folder projects/raft. Found: report.pdf."])
+
     def test_a_row_names_the_file_that_the_student_meant(self):
         untouched = {RAFT: SKELETON}
         uploads = {

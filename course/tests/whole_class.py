@@ -47,7 +47,8 @@ NO_LAB = {}, ["missing", "0", f"There is no file {CLOCK}"]
 SERVES = {RAFT: RIGHT_RAFT}, ["passed", "1", ""]
 BY_SCRIPT = {"projects/raft/run.sh": 'exec python3 projects/raft/mine.py "$@"', "projects/raft/mine.py": RIGHT_RAFT}, ["passed", "1", ""]
 UNTOUCHED = {RAFT: SKELETON}, ["missing", "0", "projects/raft is as it was handed out"]
-NO_PYTHON = {RAFT: "def (:"}, ["failed", "0", NOT_STARTED]
+NO_PYTHON = {RAFT: "def (:"}, ["failed", "0", f"{NOT_STARTED}: SyntaxError"]
+MISSPELT = {RAFT: "import treading"}, ["failed", "0", f"{NOT_STARTED}: ModuleNotFoundError: No module named 'treading'"]
 SLEEPS = {RAFT: "import time; time.sleep(999)"}, ["failed", "0", NOT_STARTED]
 CHATTERS = {RAFT: "while True: print('\\x1b[2J' * 9999)"}, ["failed", "0", NOT_STARTED]
 NO_RUST = rust("fn main() { 1 }"), ["does not build", "0", "error[E0308]"]
@@ -101,7 +102,7 @@ class Class(unittest.TestCase):
 
 class Quick(Class):
     def test_each_gets_a_row_and_a_second_run_grades_only_what_has_changed(self):
-        students = {"Zoë O'Brien": (PASSES, SERVES), "=1+1": (BROKEN, NO_PYTHON), 'Li, "Lei"': (PRINTS, NO_PROJECT), "007": (NO_LAB, NO_RUST)}
+        students = {"Zoë O'Brien": (PASSES, SERVES), "=1+1": (BROKEN, MISSPELT), 'Li, "Lei"': (PRINTS, NO_PROJECT), "007": (NO_LAB, NO_RUST)}
         self.submit(students)
         self.assertEqual(len(self.grade()), 6)
         self.check(students)

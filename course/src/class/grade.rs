@@ -37,7 +37,6 @@ pub(super) struct Grade {
     /// A hash of the graded files, and the limit in seconds.
     pub(super) input: (u64, u64),
     /// Whether the student's last upload has other work than the graded one.
-    #[serde(default)]
     pub(super) is_outdated: bool,
 }
 

@@ -24,7 +24,7 @@ use crate::sandbox::Sandbox;
 use crate::{Result, handout, tree};
 
 /// A part of each hash. Raise it when a saved grade may be wrong, so that none is kept.
-const EDITION: u32 = 2;
+const EDITION: u32 = 3;
 
 const IS_BUSY: &str = "another `make grade-class` or `make submit` is running in this folder. \
     Run this again when it has ended.";

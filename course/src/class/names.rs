@@ -5,6 +5,7 @@
 //! | Moodle, in folders | `Ana Díaz_4711_assignsubmission_file/submission.zip` |
 //! | Moodle, without folders | `Ana Díaz_4711_assignsubmission_file_submission.zip` |
 //! | Canvas | `diazana_4711_98765_submission.zip`, or `diazana_LATE_4711_98765_submission-1.zip` |
+//! | Canvas, the group "Team_1" | `team_1_4711_98765_submission.zip` |
 //! | Canvas, anonymous | `anon_x7Kq2_98765_submission.zip` |
 //! | Canvas, a text or a link | `diazana_4711_text.html`, or `diazana_4711_link.html` |
 
@@ -29,14 +30,20 @@ fn canvas(name: &str) -> Option<(String, &str)> {
     let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
     let words: Vec<_> = name.split('_').collect();
     let is_anonymous = |index: usize| matches!(words[..index], ["anon"] | ["LATE", "anon"]);
-    let id = (1..words.len() - 1).find(|&index| {
-        let next = words[index + 1];
+    let is_id = |index: usize| {
+        let next = words.get(index + 1).copied().unwrap_or_default();
         let has_upload = is_number(next) && index + 2 < words.len();
-        (is_number(words[index]) || is_anonymous(index))
-            && (has_upload || ["text.html", "link.html"].contains(&next))
-    })?;
+        (has_upload || ["text.html", "link.html"].contains(&next))
+            && (is_number(words[index]) || is_anonymous(index))
+    };
+    let first = (1..words.len()).find(|&index| is_id(index))?;
+    // Of three numbers, either the first ends a group's name, or the last begins the file's name.
+    // A short one is taken for the group's. In both cases the file is found without a number.
+    let last = first + usize::from(is_id(first + 1));
+    let is_short = |index: usize| is_number(words[index]) && words[index].len() <= 2;
+    let id = if last > first && is_short(first) && !is_short(last + 1) { last } else { first };
     let student: Vec<_> = words[..=id].iter().copied().filter(|word| *word != "LATE").collect();
-    let before_upload = if is_number(words[id + 1]) { id + 2 } else { id + 1 };
+    let before_upload = if is_number(words[last + 1]) { last + 2 } else { last + 1 };
     let upload = name.splitn(before_upload + 1, '_').last().filter(|upload| !upload.is_empty())?;
     Some((student.join("_"), upload))
 }
@@ -67,6 +74,12 @@ mod tests {
             ("diazana_4711_98765_lab_1_2_a.zip", false, "diazana_4711", "lab_1_2_a.zip"),
             ("diazana_LATE_4711_98765_raft-1.py", false, "diazana_4711", "raft-1.py"),
             ("de_vries_jan_12_34_raft.py", false, "de_vries_jan_12", "raft.py"),
+            ("team_1_4711_98765_raft.py", false, "team_1_4711", "raft.py"),
+            ("team_1_LATE_4711_98765_raft.py", false, "team_1_4711", "raft.py"),
+            ("team_1_4711_text.html", false, "team_1_4711", "text.html"),
+            ("team_2027_4711_98765_raft.py", false, "team_2027", "raft.py"),
+            ("diazana_4711_98765_1234567_raft.py", false, "diazana_4711", "raft.py"),
+            ("diazana_12_34_1_raft.py", false, "diazana_12", "raft.py"),
             ("LATE_anon_x7Kq2_98765_a.zip", false, "anon_x7Kq2", "a.zip"),
             ("diazana_4711_text.html", false, "diazana_4711", "text.html"),
         ] {

@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_format_of_the_record_is_read() {
+    fn a_record_names_the_program_of_each_project() {
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/submission-1").join(RECORD);
         let programs = Record::read(&[(RECORD.into(), file)].into()).unwrap().programs;
         assert_eq!(programs["node"], Program::Rust);

@@ -18,8 +18,8 @@ use crate::{Result, handout};
 const FIRST_START_LIMIT: Duration = Duration::from_secs(300);
 /// What the skeletons print where a student has written nothing yet.
 const STUBS: [&str; 2] = ["NotImplementedError: stage", "not yet implemented: stage"];
-/// What the shell, the grader and Python say if this machine lacks something.
-const LACKS: [&str; 3] = ["(exit status: 127)", "Cannot start ", "ModuleNotFoundError: "];
+/// How the grader's message begins if it cannot run the first word of a command.
+const CANNOT_START: &str = "Cannot start ";
 
 /// The grader of the projects. In a handout's `bin/`, it lies beside this program.
 pub(super) fn grader(root: &Path) -> Result<PathBuf> {
@@ -108,7 +108,7 @@ impl Marker {
         };
         let mut grader = self.sandbox.command(&self.project_grader);
         let report: Value =
-            self.ask(grader.arg(name).args(stage).args(["--json", "--program"]).args(command))?;
+            self.ask(grader.arg(name).args(stage).args(["--json", "--program"]).args(&command))?;
         let stages = report["stages_passed"].as_array().into_iter().flatten();
         let mut lines: Vec<_> =
             stages.filter_map(|stage| Some(format!("ok    {}", stage.as_str()?))).collect();
@@ -127,20 +127,11 @@ impl Marker {
         let (outcome, problem) = if has_started {
             let numbers = rule.split(" (").next().unwrap_or_default().trim_end_matches('.');
             (Outcome::Failed, format!("{stage}: {property} ({})", numbers.to_lowercase()))
-        } else if LACKS.iter().any(|words| message.contains(words)) {
-            (
-                Outcome::NoVerdict,
-                format!("The program needs something that is not here: {last_line}"),
-            )
-        } else if found.top.is_none() {
-            (
-                Outcome::Unclear,
-                format!(
-                    "{program} does not start, and came without the handout's folders: {last_line}"
-                ),
-            )
+        } else if message.starts_with(CANNOT_START) && !command[0].contains('/') {
+            // No code of the student has run.
+            (Outcome::NoVerdict, format!("This machine lacks the program {}.", command[0]))
         } else {
-            (Outcome::Failed, format!("{stage}: {property}"))
+            (Outcome::Failed, format!("{stage}: {property}: {last_line}"))
         };
         Ok(Grade::new(outcome, stages_passed, &problem, &lines.join("\n")))
     }
