@@ -6,7 +6,7 @@ STAGE =
 # For `make projects-bench`: another build of the grader.
 BASELINE =
 
-.PHONY: project projects-check projects-test projects-verdicts projects-rules projects-bench project-grader course-verdicts
+.PHONY: project projects-check projects-test projects-verdicts projects-rules projects-fields projects-bench project-grader course-verdicts
 
 ##@ For students
 
@@ -29,6 +29,9 @@ projects-verdicts: project-grader ## grade a wrong solution for each clause, and
 
 projects-rules: project-grader ## break each rule of both protocols once, in its whole stage, and grade the right solutions ROUNDS=10 times
 	@python3 -B course/projects/tests/rules.py --rounds '$(or $(ROUNDS),10)'
+
+projects-fields: project-grader ## get each field of both protocols wrong five times, and grade the right solutions ten times; ONLY= selects
+	@python3 -B course/projects/tests/fields.py "$$ONLY"
 
 course-verdicts: projects-verdicts labs-check ## grade every wrong solution of the course; course-test takes a sample of them
 	@$(COURSE) check-projects '$(or $(ROUNDS),1)' --all

@@ -9,6 +9,7 @@ import unittest
 from dataclasses import replace
 from pathlib import Path
 
+import fields
 import rules
 from verdicts import GRADER, TASKS, judge_all, variants
 
@@ -26,6 +27,17 @@ class Grader(unittest.TestCase):
             self.assertEqual({it.rule for it in variants(project).values()}, {"", *rules})
             for variant in variants(project).values():
                 compile(variant.source(), variant.name, "exec")
+
+    def test_each_field_that_a_server_sends_has_a_wrong_solution(self):
+        # Keys of maps, and the fields that only the grader sends.
+        others = {"n1", "alice", "bob", "Probe", "Reply", "Leader", "after", "event", "now", "peers", "seed", "saved", "keep", "message"}
+        for project in ("node", "raft"):
+            examples = re.findall(r"(?s)```json(.*?)```", (TASKS / project / "PROTOCOL.md").read_text())
+            shown = set(re.findall(r'"(\w+)":', "".join(examples))) - others - ({"id"} if project == "raft" else set())
+            solutions = fields.wrong_solutions(project)
+            self.assertEqual(shown - {key for variant in solutions for key in variant.name.split(":")[1].split(".")}, set())
+            for variant in solutions:
+                variant.source()  # It fails if its replacement no longer applies.
 
     def test_the_book_names_the_scenarios_of_each_rule(self):
         self.assertEqual(rules.PAGE.read_text(), rules.page(), "run: python3 course/projects/tests/rules.py --write")

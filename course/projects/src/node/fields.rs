@@ -37,6 +37,9 @@ impl Written {
     fn check_unchanged(&self, server: &str, chat: &Message) -> Result<(), Breach<Message>> {
         let original = self.0.get(&chat.message_id);
         UNCHANGED.require(original == Some(chat), || {
+            if original.is_none() && chat.sender_id == server {
+                return format!("{server} sends a CHAT of its own in a room. An error has no room.");
+            }
             let (sent, original) = (serde_json::json!(chat), serde_json::json!(original));
             let field = ["message_id", "sender_id", "room_id", "content"]
                 .into_iter()

@@ -88,11 +88,12 @@ pub(super) fn posts(run: &Run) -> Outcome {
 
         puppets.acknowledge("n2", term, index)?;
         let complaint = format!("{name} does not get POSTED #{seq} at position {position}.");
-        let answer = run.cite("2.9").wait(&complaint, || client.take(|_| true))?.body;
-        if matches!(answer, Body::Posted { seq: own, .. } if own == seq) {
-            run.cite("2.8");
-        }
-        require(answer == Body::Posted { seq, position }, complaint)?;
+        // Once n1 has confirmed a message, what is left to get wrong is the position.
+        run.cite(if position == 1 { "2.9" } else { "2.8" });
+        let answer = run.wait(&complaint, || client.take(|_| true))?.body;
+        let has_seq = matches!(answer, Body::Posted { seq: own, .. } if own == seq);
+        run.require("2.9", has_seq, &complaint)?;
+        run.require("2.8", answer == Body::Posted { seq, position }, complaint)?;
     }
     shows_its_entries(run.cite("2.8"))?;
     run.cite("2.3").until(
