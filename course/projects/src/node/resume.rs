@@ -30,7 +30,8 @@ fn resume(alice: &Actor, room: &str) {
 pub(super) fn clock(run: &Run) -> Outcome {
     let (alice, bob, first) = prepare(run)?;
     let complaint = "bob gets a SYNC, although his JOIN_ROOM has no clock.";
-    require(bob.take(|m| m.message_type == Sync).is_none(), complaint)?;
+    // Longer than two of the intervals at which peers get SYNC.
+    run.during(1200, complaint, || bob.take(|m| m.message_type == Sync).is_none())?;
     for (room, clock) in [(KITCHEN, VectorClock::new()), (LOBBY, first.vector_clock)] {
         resume(&alice, room);
         let answer = run.wait("n2 does not answer a JOIN_ROOM that has a clock.", || {

@@ -12,7 +12,7 @@ use crate::harness::{Outcome, require};
 const TEXT_BYTES_MAX: usize = 4096;
 const DAY_MILLIS: u128 = 86_400_000;
 
-/// Checks that `answer` is a NOT_LEADER that names one of `leaders`. `reason` says why it is due.
+/// Checks that `answer` is a `NOT_LEADER` that names one of `leaders`. `reason` says why.
 pub(super) fn is_refusal(answer: &Body, leaders: &[Option<&str>], reason: &str) -> Outcome {
     let Body::NotLeader { leader } = answer else {
         return Err(format!("{reason}, so the answer must be NOT_LEADER."));
