@@ -251,7 +251,9 @@ impl Safety {
 
     /// Only the first entry of a term is a no-op. Scenarios rely on that for the index of a client's entry.
     fn has_one_no_op(&self, id: &str, request: &AppendEntries) -> Verdict {
-        let (term, mut previous) = (request.term, request.prev_log_term);
+        // A wrong `prev_log_term` names no entry, and must not look like an earlier no-op.
+        let known = self.history.entry((request.prev_log_index, request.prev_log_term));
+        let (term, mut previous) = (request.term, known.map(|entry| entry.term));
         let (rule, cause) = if self.servers[id].reads.has_read_latest {
             (reads::NO_ENTRY, "A read needs no entry.")
         } else {
@@ -262,11 +264,11 @@ impl Safety {
         };
         for (offset, entry) in (1..).zip(&request.entries) {
             let index = request.prev_log_index.saturating_add(offset);
-            let is_second = entry.post.is_none() && entry.term == term && previous == term;
+            let is_second = entry.post.is_none() && entry.term == term && previous == Some(term);
             self.at_index(index, rule, !is_second, || {
                 format!("{id} appends a second no-op in term {term}, at index {index}. {cause}")
             })?;
-            previous = entry.term;
+            previous = Some(entry.term);
         }
         Ok(())
     }

@@ -67,6 +67,13 @@ pub(super) fn shows_its_entries(run: &Run) -> Outcome {
 pub(super) fn posts(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     let term = puppets.elect(&["n2"])?;
+    run.cite("2.2");
+    puppets.follow("n2", term, 0, 1)?;
+    let no_op = run.trace.observer.lock().history.entry((1, term)).cloned();
+    let complaint = format!("n1 leads term {term}, and its first entry is no no-op of that term.");
+    run.require("2.2", no_op.is_some_and(|entry| entry.post.is_none()), complaint)?;
+    names_previous_terms(run, &puppets, term)?;
+
     let longest = "é".repeat(TEXT_BYTES_MAX / 2);
     let written =
         [("alice", 1, " a, b; \"É\" \\n 🦀 "), ("Zoë", 1, longest.as_str()), ("Zoë", 2, "Hi")];
@@ -74,7 +81,7 @@ pub(super) fn posts(run: &Run) -> Outcome {
         let client = send(run, name, "n1", Body::Post { seq, text: text.into() })?;
         let index = position + 1;
         run.cite("2.2");
-        puppets.follow("n2", term, if position == 1 { 0 } else { position }, index)?;
+        puppets.follow("n2", term, position, index)?;
         let entry = run.trace.observer.lock().history.entry((index, term)).cloned();
         let Some(post) = entry.and_then(|entry| entry.post) else {
             return Err(format!("n1 has no entry {index}@{term} with the POST of {name}."));
@@ -105,11 +112,25 @@ pub(super) fn posts(run: &Run) -> Outcome {
         },
     )?;
 
+    names_previous_terms(run, &puppets, term)?;
+
     // A server may refuse this text. The reader of frames then checks the fields of its ERROR.
     let client = send(run, "bob", "n1", Body::Post { seq: 1, text: longest + "e" })?;
     run.cite("2.2").until("n1 neither appends nor refuses a text of 4,097 bytes.", || {
         let is_refused = client.take(|m| matches!(m.body, Body::Error { .. })).is_some();
         is_refused || puppets.last_sent("n2") > 4
+    })
+}
+
+/// Checks `prev_log_term` in the requests of a leader whose whole log is of `term`.
+fn names_previous_terms(run: &Run, puppets: &Puppets, term: u64) -> Outcome {
+    puppets.received("n2").iter().try_for_each(|body| {
+        let Body::AppendEntries(request) = body else { return Ok(()) };
+        let (index, named) = (request.prev_log_index, request.prev_log_term);
+        let own = if index == 0 { 0 } else { term };
+        let complaint =
+            format!("n1 sends the prev_log_term {named}, and has {own} at index {index}.");
+        run.require("2.3", named == own, complaint)
     })
 }
 
