@@ -110,7 +110,7 @@ textbooks-test: ## run the tests of all four small programs, and of the labs' gr
 textbook-copy-test: ## copy textbook/ out of the repository, and run its tests, its lints and its three nodes there
 	$(PYTHON) unittest --verbose course/tests/textbook_copy.py course/tests/textbook_input.py
 
-textbook-failover-test: ## kill and pause the textbook's nodes while three clients write; SEEDS=200 takes six minutes, SEEDS=17-17 repeats one
+textbook-failover-test: ## kill and pause the textbook's nodes while three clients write; SEEDS=200 takes five minutes, SEEDS=17-17 repeats one
 	SEEDS=$(if $(filter file,$(origin SEEDS)),200,$(SEEDS)) cargo test --locked --package textbook --test textbook failover:: -- --nocapture
 
 textbook-lock: ## write textbook/Cargo.lock, which only a copy of that folder uses, from the workspace's versions
