@@ -4,15 +4,18 @@ tests/processes/old_data.rs describes the archives, and compares their plain mes
 """
 
 import contextlib
+import datetime
 import hashlib
 import itertools
 import json
 import re
+import shutil
 import subprocess
 import tempfile
 import time
 import unittest
 import zipfile
+import zoneinfo
 from pathlib import Path
 
 from tests.harness.bots import connect, events_of
@@ -119,14 +122,22 @@ def answer_to(server, question, token):
         return json.loads(body.replace(server.address.encode(), b"SERVER")) if is_json else {"sha256": hashlib.sha256(body).hexdigest()}
 
 
+def fits(rule, time_ms):
+    """Whether a timer that repeats by `rule` is due at this time."""
+    due = datetime.datetime.fromtimestamp(time_ms / 1000, zoneinfo.ZoneInfo(rule["zone"]))
+    return due.hour * 60 + due.minute == rule["minute"] and (due.isoweekday() in rule.get("weekdays", []) or due.day == rule.get("day_of_month"))
+
+
 def rights_in(client, room):
     [about], roster = client.ask("ROOMS", room_id=room)["content"]["rooms"], client.ask("ROSTER", room_id=room)["content"]
     rights = {"writers": about.get("writers"), "writing": about.get("writing"), "may write": "no_writing" not in about}
+    rules = [rule for status in client.ask("STATUS", room_id=room)["content"]["rooms"] for rule in status.get("rules", [])]
+    rights |= {"unread": about.get("unread"), "bans": [rule["ban"] for rule in rules if isinstance(rule, dict) and "ban" in rule]}
     return rights | {"moderators": roster.get("moderators"), "members": [person["name"] for person in roster["people"]]}
 
 
 def view_of(server, name, token, room):
-    """What the reader `name` finds in a room, in "the team", in "own choices" or in "own timers".
+    """What the reader `name` finds in a room, in "the team", in "own choices", in "own timers" or in their "repeats".
 
     An import changes numbers, so a thread is named by its first text, and a file by its hash.
     """
@@ -136,10 +147,12 @@ def view_of(server, name, token, room):
 
     if room == "own timers":
         return [[timer["at"], timer["room"], timer["text"]] for timer in get("me/timers")["timers"]]
+    if room == "repeats":
+        return [timer.get("repeat") for timer in get("me/timers")["timers"]]
     if room == "own choices":
         home = answer_to(server, {"as": name, "ask": {"type": "HOME"}}, token)
         status = None if "status_until" in home["card"] else home["card"].get("status")
-        return {"language": home.get("language"), "sections": home.get("sections"), "status": status}
+        return {"language": home.get("language"), "sections": home.get("sections"), "status": status, "quiet_week": home["card"].get("quiet_week")}
     if room == "the team":
         home = answer_to(server, {"as": name, "ask": {"type": "HOME"}}, token)
         groups = sorted(map(list, home.get("groups", {}).items()))
@@ -153,6 +166,9 @@ def view_of(server, name, token, room):
         message["files"] = [[it["name"], get(f"files/{it['id']}")["sha256"]] for it in message["files"]]
         if "https://links.example.org/" in message["text"]:
             message["card"] = attachments_at(server, name, token, room, message=message["id"])["card"]
+        if message["text"].startswith("📊"):
+            history = {"type": "HISTORY", "room_id": room, "content": {"after": message["id"] - 1, "before": message["id"] + 1}}
+            message["poll"] = answer_to(server, {"as": name, "ask": history}, token)["messages"][0]["content"]
     about = next((it for it in get("rooms")["rooms"] if it["name"] == room), {})
     with Client(server, name, token, rooms=()) as client:
         rights = {} if room.startswith("@") else rights_in(client, room)
@@ -182,10 +198,14 @@ class Sample(unittest.TestCase):
         run("init", "--dir", machine.folder)
         self.compare(machine, expected, "--key-file", machine.key)
 
-    def check(self, kind):
+    def open(self, kind):
+        """A cluster of one server on the sample's folder `data`."""
         folder, expected = self.unpack(kind)
         (folder / "data").rename(folder / "n1")
-        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=expected["design"])))
+        return self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=expected["design"]))), expected
+
+    def check(self, kind):
+        cluster, expected = self.open(kind)
         self.compare(cluster.servers[0], expected)
 
     def compare(self, server, expected, *key):
@@ -216,6 +236,8 @@ class Sample(unittest.TestCase):
                 self.assertEqual(connection.getresponse().status, post["status"], post)
         for timer in expected.get("timers", []):
             self.fire(server, timer, tokens[timer["as"]])
+        for timer in expected.get("repeats", []):
+            self.await_repeat(server, timer, tokens[timer["as"]], 0)
         for command in expected.get("commands", []):
             with Client(server, command["bot"], tokens[command["bot"]], rooms=(), accepts=["COMMAND"]) as bot:
                 self.run_command(server, command, tokens[command["as"]], bot)
@@ -288,6 +310,18 @@ class Sample(unittest.TestCase):
         if "card" in timer:
             card = attachments_at(server, timer["as"], token, timer["room"], message=message["id"])["card"]
             self.assertTrue(covers(card, timer["card"]), card)
+        if "repeat" in timer:
+            self.await_repeat(server, timer, token, time.time() * 1000)
+
+    def await_repeat(self, server, timer, token, after_ms):
+        """A repeating timer that has fired keeps its rule, and is due at one of the rule's times."""
+
+        def is_due_again():
+            timers = answer_to(server, {"as": timer["as"], "ask": {"type": "TIMER", "content": {"kind": "list"}}}, token)["timers"]
+            times = [one["at"] for one in timers if one["id"] == timer["id"] and one.get("repeat") == timer["repeat"]]
+            return any(time_ms > after_ms and fits(timer["repeat"], time_ms) for time_ms in times)
+
+        until(f"{timer['id']} repeats by its rule", is_due_again)
 
 
 class Release3(Sample):
@@ -352,10 +386,8 @@ class Release6(Release5):
     commit = "23a963bd"
 
     def test_a_restored_folder_knows_its_original(self):
-        folder, expected = self.unpack("raft-restored")
-        (folder / "data").rename(folder / "n1")
-        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
-        operation = json.loads(cluster.operate("status", "--format", "json").stdout)["operation"]
+        cluster, expected = self.open("raft-restored")
+        operation = json.loads(cluster.wait().operate("status", "--format", "json").stdout)["operation"]
         self.assertTrue(covers(operation, expected["operation"]), operation)
 
 
@@ -407,6 +439,16 @@ class Release8(Release7):
         self.addCleanup(server.kill)
         return server
 
+    def restore(self, folder, expected, *key):
+        """Compares the list of the sample's backups, and the chat that `init --restore` chooses among them."""
+        rows = map(json.loads, run("backups", "list", folder / "backups", "--format", "json", *key).stdout.splitlines())
+        listed = sorted(rows, key=lambda row: row["generation"])
+        self.assertTrue(covers(listed, expected["generations"]), listed)
+        restored = self.enterContext(contextlib.closing(Machine(folder, 2)))
+        restored.set_up("init", "--restore", folder / "backups", *key)
+        self.compare(restored, expected | {"operation": {}}, *key)
+        return restored
+
     def test_a_recovered_chat_and_its_backups_keep_their_ancestry(self):
         machine, expected = self.unpack_machine("raft-ancestry")
         folder = machine.folder.parent
@@ -414,12 +456,7 @@ class Release8(Release7):
         old = self.start(expected["old"]["id"], folder / "old", *key)
         until("the old machine names its successor", lambda: covers(status_of(old, *key).get("successor"), expected["old"]["successor"]))
         old.kill()
-        rows = map(json.loads, run("backups", "list", folder / "backups", "--format", "json", *key).stdout.splitlines())
-        listed = sorted(rows, key=lambda row: row["generation"])
-        self.assertTrue(covers(listed, expected["generations"]), listed)
-        restored = self.enterContext(contextlib.closing(Machine(folder, 2)))
-        restored.set_up("init", "--restore", folder / "backups", *key)
-        self.compare(restored, expected | {"operation": {}}, *key)
+        restored = self.restore(folder, expected, *key)
         self.assertEqual(status_of(restored, *key)["ancestry"]["ancestors"][:-1], expected["operation"]["ancestry"]["ancestors"])
         restored.close()
         run("init", "--dir", machine.folder)
@@ -433,7 +470,8 @@ class Release8(Release7):
             return self.start("n1", folder / "data", f"--clock-error-ms={time_ms - time.time_ns() // 10**6}")
 
         server = start_at(expected["wrong_ms"])
-        self.compare(server, stored | {"operation": {"clock_jump": expected["clock_jump"]}})
+        self.compare(server, stored)
+        self.assertTrue(covers(status_of(server)["clock_jump"], expected.get("clock_jump", {})))
         # A new token makes the leader remove the expired tokens of its account.
         run("user", "token", expected["status"]["as"], "--connect", server.address)
         server.kill()
@@ -444,3 +482,61 @@ class Release8(Release7):
         self.compare(server, stored)
         trail = map(json.loads, run("audit", "--format", "json", "--connect", server.address).stdout.splitlines())
         self.assertEqual([record["deleted"] for record in trail if "deleted" in record], expected["deleted_by_retention"])
+
+
+class Release9(Release8):
+    commit = "b1966bda"
+
+    def test_quiet_rooms_whose_latest_messages_are_in_the_store(self):
+        self.check("raft-parked")
+
+    def test_abandoned_backups_stay_abandoned(self):
+        folder, expected = self.unpack("raft-rollback")
+        self.restore(folder, expected, "--key-file", folder / "cluster.key")
+
+    def test_retention_spares_the_rooms_that_keep_their_messages_longer(self):
+        cluster, expected = self.open("raft-spared")
+        server, room, token = cluster.servers[0], expected["forgets"]["room"], expected["accounts"][0]["tokens"][0]
+
+        def messages():
+            return answer_to(server, {"get": f"rooms/{room}/messages"}, token)["messages"]
+
+        cluster.wait()
+        self.assertEqual(messages(), [])
+        cluster.operate("confirm-time", "--yes")
+        with Client(server, expected["forgets"]["as"], token, [room]) as client:
+            client.say("brief", room)
+        until("retention has deleted the new message", lambda: not messages(), 180)
+        self.compare(server, expected)
+
+    def test_a_chat_on_trial_is_whole_after_the_upgrade_is_finished(self):
+        cluster, expected = self.open("raft-trial")
+        until("the command works", lambda: run("upgrade", "finish", "--yes", "--connect", cluster.servers[0].address, code=None).returncode == 0)
+        self.compare(cluster.servers[0], expected)
+
+    def test_three_logs_that_end_at_different_entries(self):
+        """The server with the shortest log starts with either other server. Only the former leader has an uncommitted message."""
+        folder, expected = self.unpack("raft-cluster")
+        key, doubt = ["--key-file", folder / "cluster.key"], expected["doubt"]
+        token = next(account["tokens"][0] for account in expected["accounts"] if account["name"] == doubt["as"])
+
+        def head_of(server):
+            return re.search(r"^head +(\S+)", run("status", "--connect", server.address, *key).stdout, re.MULTILINE)[1]
+
+        def texts_of(server):
+            return [message["text"] for message in answer_to(server, {"get": f"rooms/{doubt['room']}/messages"}, token)["messages"]]
+
+        for early, late in [("killed", "leader"), ("leader", "killed")]:
+            with self.subTest(late=late), contextlib.ExitStack() as running:
+                servers = [Server(expected[role], "127.0.0.1", folder / early) for role in ("stopped", early, late)]
+                for server in servers:
+                    shutil.copytree(folder / server.name, server.folder / server.name)
+                    server.flags = ["--design", "raft", "--peers", ",".join(peer.address for peer in servers), *key]
+                    server.start()
+                    running.callback(server.kill)
+                    if server is servers[1]:
+                        self.compare(servers[0], expected, *key)
+                until("the last server is ready", lambda last=server: run("status", "--check", "ready", "--connect", last.address, *key, code=None).returncode == 0)
+                until("all have the same head", lambda servers=servers: len(set(map(head_of, servers))) == 1)
+                outcomes = [doubt["certain"], [*doubt["certain"], doubt["possible"]]] if early == "leader" else [doubt["certain"]]
+                self.assertIn(list(map(texts_of, servers)), [[texts] * 3 for texts in outcomes])
