@@ -21,7 +21,7 @@ jobs:
     outputs:
       list: ${{ steps.stages.outputs.list }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - id: stages
         run: make --silent list-stages | jq --raw-input --slurp --raw-output '"list=\([scan("\\S+")] + ["readme-test", "network-test"])"' >>"$GITHUB_OUTPUT"
 
@@ -41,7 +41,7 @@ jobs:
     env:
       CARGO_INCREMENTAL: 0
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
         with:
@@ -53,7 +53,7 @@ jobs:
     timeout-minutes: 45
     container: rust:1.100-bookworm
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
       - run: source .ci/tools && make lint advisories

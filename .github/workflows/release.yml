@@ -1,4 +1,4 @@
-# For a tag such as v0.8.0: a draft release with a package, an archive and an image for each processor, the site, the playground, and checksums.
+# For a tag such as v0.10.0: a draft release with a package, an archive and an image for each processor, the site, the playground, and checksums.
 # Started by hand, it builds and tests the same files, and makes no draft.
 # publish.yml goes on when the draft is published. Checked with actionlint, but not yet run on GitHub.
 name: Release
@@ -21,7 +21,7 @@ jobs:
     outputs:
       number: ${{ steps.version.outputs.number }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - id: version
         name: Read the version, with which a tag must agree
         run: |
@@ -42,7 +42,7 @@ jobs:
       ARCH: ${{ matrix.arch }}
       VERSION: ${{ needs.version.outputs.number }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - name: Build on the oldest supported Debian
         run: |
           docker run --rm --volume "$PWD:/source" --workdir /source rust:1.100-bookworm sh -c 'cargo install --locked cargo-deb@3.8.0 && make package'
@@ -75,7 +75,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
       - run: |
           source .ci/tools
@@ -97,8 +97,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/download-artifact@v7
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           path: release
           merge-multiple: true
