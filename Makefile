@@ -3,9 +3,8 @@
 PORT1 = 7001
 PORT2 = 7002
 PORT3 = 7003
-# A data folder belongs to one design. Version 0.1 kept its servers directly in data, and their design stays there.
-OLD_DATA = $(shell test ! -d 'data/$(DESIGN)' && test -d data/n2 && grep -qs '"design": *"$(DESIGN)"' data/n1/node.json && echo data)
-DATA = $(or $(OLD_DATA),data/$(DESIGN))
+# A data folder belongs to one design.
+DATA = data/$(DESIGN)
 DESIGN = ring
 DISCOVERY = 5007
 ROOM = lobby

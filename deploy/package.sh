@@ -19,5 +19,3 @@ archive=roundtable-$version-linux-$(dpkg-deb --field roundtable_*.deb Architectu
 dpkg-deb --fsys-tarfile roundtable_*.deb >"$archive"
 gzip --no-name "$archive"
 sha256sum roundtable_*.deb "$archive.gz" >SHA256SUMS
-# The archive's name in earlier releases.
-ln "$archive.gz" roundtable.tar.gz

@@ -1,18 +1,14 @@
 # The package, and the tests that run before a release.
 
-# The commits of versions 0.1.0 to 0.8.0, and one before 0.2.0 that lacks a type of entry.
-FIRST_RELEASE = 07c76bc
-PREVIOUS_RELEASE = e7d39548
-THIRD_RELEASE = db16485d
-FOURTH_RELEASE = f02c3316
-FIFTH_RELEASE = dcf98994
-SIXTH_RELEASE = 23a963bd
-SEVENTH_RELEASE = 2de7ab6d
-EIGHTH_RELEASE = 6d22a646
-WITHOUT_ERASE = 2a139b9
+# The commit of the last release, 0.9.0, and that of 0.8.0, whose servers must all stop for an upgrade.
+RELEASE = b1966bda
+OLDER_RELEASE = 6d22a646
+# Their programs. Name a program that you have built already, and make does not build it.
+RELEASE_PROGRAM = target/releases/$(RELEASE)/roundtable
+OLDER_PROGRAM = target/releases/$(OLDER_RELEASE)/roundtable
 
-.PHONY: package package-test upgrade-test upgrade-trial-test first-release-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
-.PHONY: fixed-address-test deploy-test deploy-check alerts-test https-test release-suites-test record-release containers-test kubernetes-test arm-test deploy-quick-check
+.PHONY: package package-test upgrade-test browser-test random-user page-looks language-looks webhook-test webhook-memory-test api-test
+.PHONY: fixed-address-test deploy-test deploy-check alerts-test https-test record-release containers-test kubernetes-test arm-test deploy-quick-check
 
 ##@ Before a release
 
@@ -25,50 +21,17 @@ package-test: ## follow docs/operate/install.md with the package, on containers 
 # The program of an earlier commit. It is built beside this one, which has most of its dependencies.
 target/releases/%/roundtable:
 	rm -rf '$(@D)' && mkdir -p '$(@D)' && git archive $* | tar -x -m -C '$(@D)'
-	grep -q '^\[workspace]' '$(@D)/Cargo.toml' || printf '\n[workspace]\n' >>'$(@D)/Cargo.toml'
 	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
 	mv $(PROGRAM) '$@'
 
-upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable ## upgrade and downgrade a busy cluster ten times, from each release since 0.2.0
-	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
-	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
-	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
-	@$(MAKE) --no-print-directory upgrade-from-$(THIRD_RELEASE) upgrade-from-$(FOURTH_RELEASE) upgrade-from-$(FIFTH_RELEASE)
-	@$(MAKE) --no-print-directory upgrade-from-$(SIXTH_RELEASE) upgrade-from-$(SEVENTH_RELEASE) upgrade-from-$(EIGHTH_RELEASE)
-	PREVIOUS='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(OPERATION) -k previous_release
-	LAST_RELEASE='$(CURDIR)/target/releases/$(SIXTH_RELEASE)/roundtable' $(OPERATION) -k last_release
-	OLD_SITES='$(CURDIR)/target/releases/$(FOURTH_RELEASE)/roundtable' $(SITES_TEST) -k released_sites
-	@$(MAKE) --no-print-directory upgrade-trial-test release-suites-test
+upgrade-test: $(RELEASE_PROGRAM) $(OLDER_PROGRAM) build ## take busy servers of the last release up and back, and stopped ones of 0.8.0 straight to this code
+	RELEASE_PROGRAM='$(abspath $(RELEASE_PROGRAM))' OLDER_PROGRAM='$(abspath $(OLDER_PROGRAM))' $(UNITTEST) tests/releases
 
-# The program that `upgrade-trial-test` upgrades, and goes back to.
-BEFORE_TRIAL = target/releases/$(EIGHTH_RELEASE)/roundtable
-
-upgrade-trial-test: build $(BEFORE_TRIAL) ## upgrade from 0.8.0, go back, upgrade again and finish: with each deed of the model, and under load (weed)
-	$(LABORATORY) -- model --on torture --seeds-only --seeds 2 --upgrade-from '$(BEFORE_TRIAL)'
-	BEFORE_TRIAL='$(abspath $(BEFORE_TRIAL))' $(OPERATION) -k UnderLoad
-
-# The release that the next two targets mean, and the targets of its own Makefile that test the API, bots and operation.
-RELEASE = $(EIGHTH_RELEASE)
-RELEASE_SUITES = test-api bots-test operation-test
-
-release-suites-test: build ## run the previous release's own tests, unchanged, against this program (the tools of bots-test and operation-test)
-	rm -rf 'target/suites/$(RELEASE)' && mkdir -p 'target/suites/$(RELEASE)' && git archive '$(RELEASE)' | tar -x -C 'target/suites/$(RELEASE)'
-	$(MAKE) --keep-going -C 'target/suites/$(RELEASE)' $(RELEASE_SUITES) BUILD=true PROGRAM="$$(realpath "$(PROGRAM)")" \
-	  $(foreach runner,UNITTEST PYTHON,$(runner)='python3 -B "$(CURDIR)/tests/replay/release_suite.py"')
-
-record-release: target/releases/$(RELEASE)/roundtable ## record the answers of the commit RELEASE, for replay-test
-	PROGRAM='$(CURDIR)/$<' $(PYTHON) tests.replay --record
-
-.PRECIOUS: target/releases/%/roundtable
-upgrade-from-%: target/releases/%/roundtable
-	PREVIOUS_PROGRAM='$(CURDIR)/$<' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
-	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
+record-release: $(RELEASE_PROGRAM) ## record the answers of the commit RELEASE, for replay-test
+	PROGRAM='$(abspath $<)' $(PYTHON) tests.replay --record
 
 fixed-address-test: build ## lead Ansible, opsdroid and Apprise to the chat, as the manual says (caddy; pip install ansible apprise 'opsdroid[connector-slack]' 'setuptools<80')
 	unshare --map-root-user --net --mount $(PYTHON) unittest --verbose tests.long.fixed_address
-first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
-	cargo build --locked
-	$(PYTHON) tests.releases.first_release '$<' $(PROGRAM)
 
 browser-test: build ## the chat page with Firefox, WebKit, certificates from pebble and a stopped server; needs firefox-esr, geckodriver, webkit2gtk-driver, xvfb, certbot, pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story

@@ -40,7 +40,7 @@ SITES_TEST = $(UNITTEST) tests/sites
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test mail-test operation-test
 .PHONY: texts references web-test replay-test list-stages stage-inputs test-long slow-unit-test process-test workspace-test
 .PHONY: bots-test acme-test minio-test sites-test readme-test network-test lint-code lint advisories docs site site-test
-.PHONY: races check test-units test-processes test-simulated lint-last build-simulated build-others
+.PHONY: races
 
 ##@ Tests and lints
 
@@ -73,7 +73,7 @@ build-tests:
 slow-unit-test: ## the server's unit tests that `make test` skips
 	$(SERVER_TEST) --lib -- --exact $(SLOW_UNITS)
 
-process-test: ## real servers with faults, bad input and old data; the guards of the releases; the examples of the API
+process-test: ## real servers with faults, bad input and old data; the examples of the API
 	$(SERVER_TEST) $(OTHER_TESTS:%=--test %) -- --test-threads $(PROCESS_TESTS)
 	$(SERVER_TEST) --doc
 
@@ -90,7 +90,7 @@ references: ## write the manual's pages of settings, commands, metrics and limit
 test-api: build ## the HTTP API of real servers, also with the data of earlier releases
 	$(UNITTEST) tests/api
 
-replay-test: build ## requests and commands get the answers, and have the effects, that earlier releases have recorded
+replay-test: build ## requests and commands get the answers, and have the effects, that the last release has recorded
 	$(PYTHON) tests.replay
 
 texts: ## list the missing and unused texts of each language, and check placeholders, plural forms and final stops (Node 20 or later)
@@ -150,8 +150,7 @@ lint-code:
 
 lint: lint-code ### check format, lints and documentation (biome, tsc, ruff, mypy, shellcheck, cargo-deny, actionlint)
 	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
-	cargo check --locked --quiet --no-default-features --features ring
-	cargo check --locked --quiet --no-default-features --features replicated-log
+	cargo check --locked --quiet --no-default-features
 
 advisories: ## compare the dependencies with the RustSec database, which it downloads (cargo-deny)
 	cargo deny --locked --workspace check advisories
@@ -166,24 +165,3 @@ site: ### build the manual and the course with their search, and the playground;
 
 site-test: ## build the site without the playground, and check its links and its search (mdBook, Node)
 	$(UNITTEST) tests/site
-
-# Targets of earlier releases, which run parts of the above.
-
-check: build-tests
-	@$(MAKE) --no-print-directory BUILD=true test-rust test-api test-browser lint
-
-test-units:
-	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures --test gossip
-	$(TEST) --doc
-
-test-processes:
-	$(TEST) --test processes -- --test-threads $(PROCESS_TESTS)
-	$(TEST) --test textbook
-	$(UNITTEST) tests/api
-
-build-simulated build-others: build-tests
-test-simulated:
-	$(TEST) --test simulation
-
-lint-last: test-units
-	@$(MAKE) --no-print-directory lint

@@ -8,7 +8,7 @@
 
   /** @type {[RegExp, number][]} The factor for a page's scores. The first match applies, and a guide has the factor 1. */
   const WEIGHTS = [
-    [/(^|\/)(internals\/|reference\/(messages|archive|older-releases)|integrate\/protocol)/, 0.4],
+    [/(^|\/)(internals\/|reference\/(messages|archive)|integrate\/protocol)/, 0.4],
     [/(^|\/)(reference\/|settings\.)/, 0.6],
     // These repeat the tasks of the other guides, for fewer readers.
     [/(^|\/)(integrate\/|operate\/(containers|sites)|admin\/import|use\/clients)/, 0.8],

@@ -86,10 +86,8 @@ class Changes(unittest.TestCase):
             for request in [("PATCH", message, b"second"), ("PUT", f"{message}/reactions/tada"), ("PATCH", message, b"third")]:
                 self.assertEqual(bot.ask(one, *request)[0], 204)
             bot.post(one, room, "end")
-            # Version 0.3 gives ids without the last part.
-            for resumed in [last, last.rpartition(",")[0]]:
-                told = [(name, data.get("text")) for name, data, _ in up_to("end", reader.follow(two, "news", resumed))]
-                self.assertEqual(told, [("message", "third"), ("edit", "third"), ("reaction", None), ("edit", "third")])
+            told = [(name, data.get("text")) for name, data, _ in up_to("end", reader.follow(two, "news", last))]
+            self.assertEqual(told, [("message", "third"), ("edit", "third"), ("reaction", None), ("edit", "third")])
 
     def test_a_link_ends_with_the_right_to_read_its_message(self):
         rules = {"banned": {"ban": "tomo"}, "locked": {"key": "sesame"}, "invited": "invite_only"}

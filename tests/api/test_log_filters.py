@@ -1,7 +1,4 @@
-"""A filter in RUST_LOG names a module. The filters that a release has shipped keep their effect, wherever the code moves.
-
-The only one for this program is `roundtable::client=off`, in the compose.yaml of 0.7.0.
-"""
+"""A filter in RUST_LOG names a module. The filter that deploy/compose.yaml sets keeps its effect, wherever the code moves."""
 
 import contextlib
 import re

@@ -175,11 +175,31 @@ def view_of(server, name, token, room):
     return about | {"rights": rights, "messages": [it for it in messages if it["kind"] == "text"]}
 
 
+def as_of_today(expected):
+    """The expectations of a release, with the upgrade steps applied that a program of that time has to follow."""
+    for site in expected.get("sites", {}).values():
+        as_of_today(site)
+    for question in expected.get("questions", []):
+        if question.get("get", "").startswith("search?") and "similar=" not in question["get"]:
+            question["get"] += "&similar=false"
+        # Tokens from before 0.6 got only direct messages, of which this is the first.
+        if question["what"] == "the first event is 'an order'":
+            question["events"] += "&memberships=false"
+        # An event's id in the form of 0.3.0.
+        if position := re.fullmatch(r"\d+,lobby:(\d+)", question.get("last", "")):
+            question["events"] += f"&after={position[1]}"
+            del question["last"]
+        if question.get("ask", {}).get("type") == "ROOMS":
+            question["answer"].pop("only_describes", None)
+    expected.get("operation", {}).pop("unsettled_tokens", None)
+    return expected
+
+
 class Sample(unittest.TestCase):
     def unpack(self, kind):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run(["tar", "-xzf", ROOT / f"tests/releases/data/{self.commit}-{kind}.tar.gz", "-C", folder], check=True)
-        return folder, json.loads((folder / "expected.json").read_bytes())
+        return folder, as_of_today(json.loads((folder / "expected.json").read_bytes()))
 
     def unpack_machine(self, kind):
         """A machine whose folder is the sample's `chat`, with its own path and port in the settings."""
@@ -207,6 +227,7 @@ class Sample(unittest.TestCase):
     def check(self, kind):
         cluster, expected = self.open(kind)
         self.compare(cluster.servers[0], expected)
+        self.assertEqual(status_of(cluster.servers[0])["data_version"], "0.9")
 
     def compare(self, server, expected, *key):
         at = ["--connect", server.address, *key]
@@ -263,7 +284,7 @@ class Sample(unittest.TestCase):
                 connection.request("POST", hook["path"], json.dumps({"text": f"@{hook['bare']} look", "link_names": 0}))
                 self.assertEqual(connection.getresponse().status, 200)
             last = answer_to(server, {"get": f"rooms/{hook['room']}/messages"}, tokens[hook["as"]])["messages"][-1]
-            self.assertEqual([last["text"].split()[-1], last["mentions"]], ["look", hook["mentions"]])
+            self.assertEqual([last["text"].split()[-1], last["mentions"]], ["look", []])
 
     def compare_addresses(self, server, expected):
         """A confirmed address logs in, also while its replacement is not confirmed."""
@@ -322,6 +343,50 @@ class Sample(unittest.TestCase):
             return any(time_ms > after_ms and fits(timer["repeat"], time_ms) for time_ms in times)
 
         until(f"{timer['id']} repeats by its rule", is_due_again)
+
+
+class Snapshot10(Sample):
+    """The sample has a token and a webhook from before 0.6, newer ones, and a `chat-url` with a password."""
+
+    commit = "snapshot-10"
+
+    def setUp(self):
+        self.cluster, self.expected = self.open("raft")
+        [self.server] = self.cluster.wait().servers
+
+    def test_tokens_and_webhooks_of_any_age_have_the_same_meaning(self):
+        tokens = {account["name"]: account["tokens"][0] for account in self.expected["accounts"] if account.get("tokens")}
+        carol = self.enterContext(Client(self.server, "carol", tokens["carol"], ["plans-early"]))
+        carol.ask("INVITE", room_id="plans-early", content={"user": "ci"})
+        before = carol.ask("CHAT", room_id="plans-early", content="before")["seq"]
+        carol.say("talk", "plans-early")
+        carol.say("order", "carol+ci")
+        for token in tokens["ci"], self.expected["new_token"]:
+            for query, texts in {"": ["order", "talk"], "&memberships=false": ["order"]}.items():
+                events = first_messages(self.server, {"events": f"after={before}{query}", "count": len(texts)}, token)
+                self.assertEqual(sorted(event["data"]["text"] for event in events), texts)
+        for query in ("memberships=maybe", "memberships=true&rooms=lobby"):
+            self.assertEqual(answer_to(self.server, {"get": f"events?{query}"}, tokens["ci"]), {"status": 400})
+        for path in self.expected["old_webhook"], self.expected["new_webhook"]:
+            with contextlib.closing(connect(self.server)) as connection:
+                connection.request("POST", path, '{"text": "@carol", "link_names": 0}')
+                self.assertEqual(connection.getresponse().status, 200)
+        self.assertEqual(carol.heard()[-2:], ["\\@carol"] * 2)
+        for text in ("quokkas", "quokka"):
+            carol.say(text, "plans-early")
+
+        def hits():
+            return [message["text"] for message in answer_to(self.server, {"get": "search?q=quokkas"}, tokens["ci"])["messages"]]
+
+        until("the search has the similar hit", lambda: hits() == ["quokkas", "quokka"])
+
+    def test_explain_names_a_stored_setting_that_is_ignored(self):
+        check = ("explain", "--check", "--connect", self.server.address)
+        said = run(*check, code=1).stdout
+        self.assertIn("stored chat-url is not valid", " ".join(said.split()))
+        self.assertNotIn("hunter2", said)
+        self.cluster.operate("settings", "unset", "chat-url")
+        self.assertNotIn("chat-url", run(*check, code=None).stdout)
 
 
 class Release3(Sample):
@@ -394,7 +459,7 @@ class Release6(Release5):
 class Release7(Release6):
     commit = "2de7ab6d"
 
-    def test_an_upgraded_folder_keeps_the_ages_of_tokens_and_webhooks(self):
+    def test_a_folder_that_several_releases_have_written(self):
         self.check("raft-upgraded")
 
     def test_a_recovered_machine_knows_its_original(self):

@@ -69,14 +69,14 @@ class Notifications(Case):
         self.assertEqual(page.js("return window.subscription.options.applicationServerKey.length"), 65)
 
         def push(text, expected):
-            data = json.dumps({"room_id": "tea", "index": index, "ms": 1, "by": "<b>李雷", "text": text, "is_private": False})
+            data = json.dumps({"room_id": "tea", "index": index, "ms": 1, "by": "<b>李雷", "heading": "<b>李雷 in #tea", "text": text, "is_private": False})
             page.devtools("ServiceWorker.deliverPushMessage", origin=origin, registrationId="0", data=data)
             page.until("the worker has shown it", lambda: page.js("return reports.shift()") == "shown")
             page.until(f"{expected} is the only notification", lambda: page.js(SHOWN) == [expected])
 
         page.devtools("ServiceWorker.enable")
         self.watch_worker(page)
-        shown = {"title": "\u2068<b>李雷\u2069 in #tea", "body": "the first", "tag": "tea", "data": {"seq": index}, "renotify": True}
+        shown = {"title": "<b>李雷 in #tea", "body": "the first", "tag": "tea", "data": {"seq": index}, "renotify": True}
         push("the first", shown)
         push("the first", {**shown, "renotify": False})
 

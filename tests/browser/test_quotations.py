@@ -13,8 +13,6 @@ from tests.harness.servers import Client
 TAG = "\x01TAGS +roundtable/quote\x01"
 LAST = "#messages .message:last-child"
 HIDDEN = "You do not have access to the quoted message."
-# The page hears nothing of quotations, as from a cluster with an older server.
-OLDER = "const {parse} = JSON; JSON.parse = (text) => parse(text, (key, value) => key === 'has_quotations' ? undefined : value)"
 # Holds back the requests for quotations, until `release()`.
 HOLD = """
     const [{send}, held] = [WebSocket.prototype, []];
@@ -115,16 +113,16 @@ class Quotations(LinksCase):
     def test_a_copy_has_shown_names_and_its_comment_suggests_names(self):
         page, bob = self.page, self.bob
         bob.ask("PERSON", content={"display_name": "Root Beer"})
-        post(bob, "lobby", "ask @bob\n```\nrm old.log")
+        post(bob, "ann+bob", "ask @bob\n```\nrm old.log")
         page.log_in("ann", PASSWORD)
+        page.click("#rooms a[href='#ann+bob']")
         page.wait_for("#messages .at", "Root Beer")
         page.type("#field", "@root")
         page.wait_for("#suggestions", "Root Beer")
         page.type("#field", ENTER + ", hi")
         self.assertEqual(self.typed(), "@root, hi")
-        page.js(OLDER)
-        use(page, LAST, "forward")
-        page.type(".sheet [name=query]", "lobby")
+        self.choose("lobby", "lobby")
+        page.click(".sheet [name=copy]")
         page.type(".sheet [name=comment]", "@bo")
         page.wait_for("#suggestions", "Root Beer")
         page.screenshot("forward-suggestions")
@@ -146,13 +144,14 @@ class Quotations(LinksCase):
         for name, shown in (("", "bob"), ("Jürgen Groß", "Jürgen Groß"), ("Anna Berg", "Anna Berg (@bob)")):
             if name:
                 self.bob.ask("PERSON", content={"display_name": name})
-            post(self.bob, "lobby", "the plan, @root")
+            post(self.bob, "ann+bob", "the plan, @root")
             page.reload()
-            page.js(OLDER)
+            page.click("#rooms a[href='#ann+bob']")
             page.wait_for(f"{LAST} .head", shown)
             self.choose("lobby", "lobby")
-            page.wait_for(".sheet .drafted", f"{shown} schrieb:")
+            page.click(".sheet [name=copy]")
             fill(page, "forward")
+            self.enter("lobby")
             page.wait_for(f"{LAST} blockquote", f"{shown} schrieb:")
 
     def test_a_private_message_keeps_its_readers_unless_it_is_copied(self):
@@ -217,7 +216,7 @@ class Quotations(LinksCase):
         other.screenshot("forwarded-files")
         self.assertEqual(opened(other, ".download", "(bytes) => new TextDecoder().decode(bytes)"), "the terms")
 
-    def test_lists_links_and_older_servers(self):
+    def test_lists_and_links(self):
         page, bob = self.page, self.bob
         for room in ("lobby", "design"):
             bob.ask("FOLLOW", room_id=room)
@@ -233,15 +232,6 @@ class Quotations(LinksCase):
         self.assertEqual(page.until("the card is loaded", lambda: page.texts(".sheet .linked .words")), ["the plan"])
         fill(page, "forward", comment="again")
         self.arrives("design", TAG + "again")
-
-        page.js(OLDER)
-        self.choose("des", "design")
-        page.screenshot("forward-copy")
-        fill(page, "forward")
-        self.arrives("design", "> bob wrote:\n> the plan")
-        use(page, LAST, "quote")
-        page.until("the field has a copy", lambda: self.typed().endswith("\n> bob wrote:\n> the plan\n"))
-        self.assertFalse(page.shows("#composer .linked"))
 
         page.click("#show-pins")
         page.wait_for("#side .linked", "the plan")

@@ -3,28 +3,21 @@
 import tarfile
 
 from tests.harness.browser import ENTER, PASSWORD, Case
-from tests.harness.languages import preferring
-from tests.harness.servers import ROOT, Client, Proxy, until
+from tests.harness.servers import ROOT, Client, Proxy
 
 PASSWORD_OF_HANA = "made-up password of hana é"
 # The page's version, how often the page has fetched itself, and whether it offers a reload.
 STATE = "return [document.querySelector('[name=release]').content, window.fetched ?? 0, !document.querySelector('#upgrade').hidden]"
 COUNT_FETCHES = """const text = Response.prototype.text;
   Response.prototype.text = function () { return text.call(this).finally(() => setTimeout(() => { window.fetched = (window.fetched ?? 0) + 1 })) }"""
-
-
-def calendar_offers(page):
-    """Whether the dialogs offer a repetition, and quiet hours by weekday."""
-    page.type("#field", "/remind every Monday at 9 to report" + ENTER)
-    page.wait_for("[name=timer]")
-    repeats = page.shows("[name=timer] [name=period]")
-    assert repeats != ("comes only once" in page.texts("[name=timer]")[0])
-    page.js("document.querySelector('dialog[open]').close()")
-    page.own_menu("#show-quiet")
-    page.wait_for("[name=days]")
-    weekdays = page.js("return document.querySelector('[name=days] [value=week]') !== null")
-    page.js("document.querySelector('dialog[open]').close()")
-    return repeats, weekdays
+# No release has a trial at present, so the page is told of one.
+ON_TRIAL = """const {parse} = JSON;
+  JSON.parse = (text) => {
+    const frame = parse(text);
+    if (frame?.type === 'HOME' && !window.isFinished) frame.content.upgrade = {version: '9.9', until_ms: 4e12};
+    if (frame?.type === 'FINISH_UPGRADE') window.isFinished = true;
+    return frame;
+  }"""
 
 
 class Upgrade(Case):
@@ -107,60 +100,20 @@ class Upgrade(Case):
         self.assertNotIn("address", change_password(page))
         self.assertTrue(address(PASSWORD)["confirmed"])
 
-
-class Trial(Case):
-    def test_only_an_admin_finishes_the_upgrade_from_0_8(self):
+    def test_an_admin_finishes_a_trial_after_a_question(self):
         chat = self.cluster(["127.0.0.1"])
-        [server] = chat.servers
-        server.kill()
-        with tarfile.open(ROOT / "tests/releases/data/6d22a646-raft.tar.gz") as archive:
-            archive.extractall(folder := self.folder(), filter="data")
-        server.start(data=folder / "data")
-        chat.wait()
         chat.add_user("ada", PASSWORD, "--role", "admin")
-        chat.add_user("ben", PASSWORD)
-        ada, ben = (self.enterContext(Client(server, name, PASSWORD, ())) for name in ("ada", "ben"))
-
-        def newest_record():
-            return ada.ask("AUDIT", content={})["content"]["records"][0]
-
-        def open_team(tag):
-            page = self.browser(chat.url() + "#/admin/team", prefs=preferring(tag))
-            # `log_in` waits for an English text.
-            page.wait_for("#name")
-            page.type("#name", "ada")
-            if not page.shows("#password"):
-                page.click("#use-password")
-            page.type("#password", PASSWORD + ENTER)
-            page.wait_for("form[name=upgrade]", "0.9")
-            return page
-
-        with self.assertRaisesRegex(AssertionError, "NOT_ALLOWED"):
-            ben.ask("FINISH_UPGRADE")
-        self.assertNotIn("upgrade", ben.ask("HOME")["content"])
-        self.assertNotIn("keys", newest_record())
-        until("the trial has an end", lambda: "until_ms" in ada.ask("HOME")["content"]["upgrade"])
-
-        german = open_team("de")
-        german.wait_for("form[name=upgrade] li", "Räume")
-        german.screenshot("trial-de")
-
-        page = open_team("en")
+        page = self.browser(chat.url())
+        page.log_in("ada", PASSWORD)
+        page.js(ON_TRIAL)
+        page.js("location.hash = '#/admin/team'")
         page.wait_for("form[name=upgrade]", "finishes by itself")
         page.screenshot("trial")
         page.click("form[name=upgrade] button")
         page.wait_for(".question", "cannot go back")
         page.click(".question .plain")
-        self.assertFalse(ben.ask("HOME")["content"].get("has_rules_0_9"))
-        member = self.browser(chat.url())
-        member.log_in("ben", PASSWORD)
-        self.assertEqual(calendar_offers(member), (False, False))
         page.click("form[name=upgrade] button")
+        page.wait_for(".question", "9.9")
+        self.assertFalse(page.js("return window.isFinished"))
         page.click(".question .danger")
         page.wait_for("#admin:not(:has(form[name=upgrade])) form[name=team]")
-        self.assertTrue(ben.ask("HOME")["content"]["has_rules_0_9"])
-        member.until("the open page offers what needs the new rules", lambda: calendar_offers(member) == (True, True))
-        self.assertEqual([newest_record()[field] for field in ("by", "keys", "values")], ["ada", ["finished_upgrade"], {"version": "0.9"}])
-        german.wait_for("#admin:not(:has(form[name=upgrade])) form[name=team]")
-        german.click("#admin nav [name=audit]")
-        german.wait_for(".audit li", "das Upgrade auf 0.9 abgeschlossen")

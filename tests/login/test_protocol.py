@@ -216,17 +216,16 @@ class Passwords(WithMock):
         server, app, servers = self.start(hosts=THREE), App(), self.chat.servers
         self.chat.add_user("bob", PASSWORD)
         earlier = browser_token(server, "bob")
-        first = ask(server, "CLIENT_JOIN", {"session": "s", "password": PASSWORD}, "bob")["token"]
         self.assertEqual(join(server, "bob", new_factor={**App().offer(), "code": "wrong"}), "WRONG_CODE")
         self.assertEqual(join(server, "bob", new_factor=app.offer()), "in")
         for code in (app.code(), app.recovery[0]):
             with ThreadPoolExecutor(3) as pool:
                 self.assertEqual(sorted(pool.map(lambda it, code=code: join(it, "bob", code=code), servers)), ["WRONG_CODE", "WRONG_CODE", "in"])
-        for more in ({}, {"session": "s"}, {"new_password": "another phrase"}, {"drop_factor": True}, {"new_factor": App().offer()}):
+        for more in ({}, {"new_password": "another phrase"}, {"drop_factor": True}, {"new_factor": App().offer()}):
             self.assertEqual(join(server, "bob", **more), "CODE_NEEDED")
         self.assertEqual((irc(server, "bob", PASSWORD), irc(server, "bob", PASSWORD, sasl=True), post(server, PASSWORD)[0]), ("464", "904", 401))
         self.assertIn("make a token", terminal(server, "bob", PASSWORD).stderr)
-        self.assertEqual((join(server, "bob", earlier), join(server, "bob", None, session="s", token=first)), ("WRONG_PASSWORD", "WRONG_TOKEN"))
+        self.assertEqual(join(server, "bob", earlier), "WRONG_PASSWORD")
         self.assertEqual([join(server, "bob", it, code=app.recovery[1]) for it in ("wrong", PASSWORD)], ["WRONG_PASSWORD", "in"])
         self.assertEqual([join(it, "bob", code="wrong") for it in servers * 2], ["WRONG_CODE"] * 5 + ["TOO_MANY_LOGINS"])
         invitation = self.chat.operate("user", "passwd", "bob", "--invite").stdout.strip()

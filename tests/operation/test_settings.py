@@ -1,14 +1,11 @@
 """`roundtable settings`, and the flags of a repeated `init`, at real servers."""
 
 import json
-import os
 import re
 import socket
 import ssl
 import time
-import unittest
 import urllib.request
-from unittest.mock import patch
 
 from tests.harness.bots import Bot
 from tests.harness.browser import DIRECT, PASSWORD
@@ -201,28 +198,3 @@ class Settings(MachineCase):
         only.close()
         file.write_text(file.read_text("utf-16").replace("{", '{"backup_dir": "a",'))
         self.assertIn("backup-dir", only.set_up("init", code=1).stderr)
-
-    @unittest.skipUnless(os.environ.get("PREVIOUS"), "PREVIOUS names the program of version 0.4.0")
-    def test_a_cluster_of_the_previous_release_keeps_its_files_and_its_rules(self):
-        first, second, _ = machines = self.machines(3)
-        with patch("tests.harness.machines.PROGRAM", os.environ["PREVIOUS"]):
-            self.found(machines, "--chat-url=chat.test", "--backup-to", self.folder())
-            bot = Bot(first, "bot")
-            for machine in machines * 2:
-                machine.restart(retain_room="tea=1s", file_bytes_max="1KiB")
-        files = [(it.folder / "settings.json").read_bytes() for it in machines]
-        for machine in machines:
-            machine.close()
-            machine.set_up("init")
-            for room in ("lobby", "tea"):
-                bot.post(machine, room, machine.name)
-            self.assertEqual(shown(first, "retain-room"), [("tea=1s", "machine")])
-            if machine is second:
-                self.assertIn("upgrade n3 first", change(first, "rooms-max=9", code=1))
-        until("the retention goes on", lambda: not bot.texts(first, "tea"))
-        self.assertEqual(bot.texts(first, "lobby"), ["n1", "n2", "n3"])
-        self.assertEqual(bot.ask(first, "POST", "rooms/lobby/files?name=a", bytes(2000))[0], 413)
-        first.back_up()
-        until("nothing needs attention", lambda: first.operate("explain", "--check", code=None).returncode == 0)
-        change(first, "rooms-max=9")
-        self.assertEqual([(it.folder / "settings.json").read_bytes() for it in machines], files)

@@ -20,7 +20,7 @@ ANSWERS = {
         "Replace a dead machine": "operate/servers.html",
         "Ports and machine size": "operate/install.html",
         "Which metrics exist?": "reference/metrics.html",
-        "Upgrade from 0.6 with bots": "reference/older-releases.html",
+        "Upgrade from an older release": "operate/upgrade.html",
         "Follow one message": "internals/architecture.html",
         "Add a flag": "internals/develop.html",
     },

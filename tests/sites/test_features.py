@@ -3,8 +3,6 @@
 import contextlib
 import os
 import socket
-import subprocess
-import unittest
 
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
@@ -16,7 +14,7 @@ from tests.harness.offices import (
     texts,
     wait_for_links,
 )
-from tests.harness.servers import DEADLINE, ENV, until
+from tests.harness.servers import DEADLINE, until
 from tests.harness.sharing import Sharer
 
 PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(200))
@@ -199,17 +197,6 @@ class Features(SiteCase):
             self.assertEqual(next(events)[0], event)
         writer.post(here, "builds", "a new room")
         until("it has come", lambda: "a new room" in str(reader.ask(there, "GET", "rooms/builds/messages")))
-
-    @unittest.skipUnless(os.environ.get("OLD_CLIENTS"), "make upgrade-test builds the earlier releases")
-    def test_a_released_client(self):
-        _, _, cem = self.team()
-        for number, program in enumerate(os.environ["OLD_CLIENTS"].split()):
-            cem.say(f"question {number}")
-            login = ["--connect", self.lyon.servers[0].address, *self.lyon.key, "--name", "bob", "--password-file", self.lyon.folder / "password"]
-            command = [program, "client", *login, "--history", "10"]
-            done = subprocess.run(command, input=f"answer {number}\n", capture_output=True, text=True, env=ENV, timeout=DEADLINE, check=False)
-            self.assertEqual((done.returncode, f"question {number}" in done.stdout), (0, True), done)
-            until("it has come", lambda number=number: texts(cem).count(f"answer {number}") == 1)
 
 
 class Operation(MachineCase):

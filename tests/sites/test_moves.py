@@ -1,4 +1,4 @@
-"""People and rooms move to another office while they write, and sites are upgraded while they do."""
+"""People and rooms move to another office while they write."""
 
 import os
 import shutil
@@ -6,7 +6,6 @@ import time
 import unittest
 from unittest import mock
 
-from tests.harness import servers
 from tests.harness.bots import Bot, save_authority
 from tests.harness.doors import ask, join, make_token, new_token
 from tests.harness.exports import generate
@@ -140,30 +139,6 @@ class Moves(Offices):
         self.assertEqual(ask(new_site, "LOGIN", {**arrive, "token": first_id}), {"kind": "arrived", "key": departed["key"], "logged_in": True})
         self.assertEqual([ask(site, "LOGIN", {**arrive, "token": second_id}).get("key") for site in (new_site, old_site)], [None] * 2)
         self.assertEqual([join(new_site, "ann", token) for token in (first, second, former)], ["in", "WRONG_PASSWORD", "WRONG_PASSWORD"])
-
-    @unittest.skipUnless(os.environ.get("OLD_SITES"), "make upgrade-test builds version 0.4.0")
-    def test_released_sites_are_upgraded_in_turn(self):
-        with mock.patch.object(servers, "PROGRAM", os.environ["OLD_SITES"]):
-            sites = oslo, lyon = self.offices([3, 3])
-            ann, bob = Bot(oslo, "ann"), Bot(lyon, "bob")
-        ann.post(oslo.servers[0], "north", "first")
-        self.assertEqual(bob.ask(lyon.servers[0], "POST", "rooms/south/files?name=old.txt", b"bytes")[0], 201)
-        writers = [self.writer(ann, ["north", "south", "@bob"], oslo.servers), self.writer(bob, ["north", "south", "@ann"], lyon.servers + oslo.servers)]
-        for site in sites:
-            for server in site.servers:
-                for writer in writers:
-                    writer.goes_on()
-                server.kill()
-                server.start()
-                site.wait()
-            if site is oslo:
-                with self.assertRaisesRegex(AssertionError, "lyon does not report its settings"):
-                    oslo.operate("site", "remove", "lyon")
-                with self.assertRaisesRegex(AssertionError, "hand-over needs version 0.5"):
-                    oslo.operate("site", "remove", "lyon", "--yes")
-        remove = ["site", "remove", "lyon", "--connect", oslo.servers[0].address, *oslo.key]
-        until("the new rules apply", lambda: oslo.run(*remove, check=False).returncode == 0)
-        self.check(writers, oslo.servers[0])
 
 
 @unittest.skipUnless(os.environ.get("TIMED"), "make sites-bench")
