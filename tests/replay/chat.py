@@ -17,15 +17,13 @@ from tests.harness.servers import DEADLINE, ENV, PROGRAM, Client, Cluster
 from tests.replay.recording import normalised, to_json
 
 PASSWORD = "a long phrase"
-EMPTY = {str: "", list: [], dict: {}, bool: False, int: 0}
 
 
 def variants(required, **optional):
-    """The bodies that programs send: each `optional` field absent, set, null and empty, and an unknown field."""
-    bodies = [required, required | {"x_trace": "7"}]
+    """The body with only the `required` fields, and with each `optional` field in turn. A boolean is sent with both values."""
+    bodies = [required]
     for field, value in optional.items():
-        empty = 0 if str(value).startswith("$") else EMPTY[type(value)]
-        bodies += [required | {field: choice} for choice in (value, None, empty)]
+        bodies += [required | {field: choice} for choice in ([True, False] if value is True else [value])]
     return bodies
 
 

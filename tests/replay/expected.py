@@ -1,16 +1,20 @@
-"""Holds the differences that a test has found against the list in expected.toml."""
+"""Holds the differences that the replay has found against the list in expected.toml."""
 
 import tomllib
 from pathlib import Path
 
+from tests.harness.servers import ROOT
+
 LIST = Path(__file__).with_name("expected.toml")
 
 
-def listed(release, kind):
-    """The names of the `cases`, `tests` or `racing_tests` of `release` that are expected to differ."""
-    entries = tomllib.loads(LIST.read_text())["difference"]
-    assert all(entry["reason"].strip() for entry in entries), f"each entry of {LIST.name} needs a reason"
-    return {name for entry in entries if release in entry["releases"] for name in entry.get(kind, [])}
+def cases():
+    """The names of the cases that are expected to differ."""
+    entries = tomllib.loads(LIST.read_text()).get("difference", [])
+    changelog = " ".join((ROOT / "CHANGELOG.md").read_text(encoding="utf-8").split())
+    for step in (entry["upgrade_step"].strip() for entry in entries):
+        assert step and step in changelog, f"CHANGELOG.md lacks this upgrade step of {LIST.name}: {step}"
+    return {name for entry in entries for name in entry["cases"]}
 
 
 def complaints(differences, expected):

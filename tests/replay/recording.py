@@ -68,8 +68,10 @@ def to_json(value):
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
 
 
-def releases():
-    return sorted(file.stem for file in FOLDER.glob("*.txt"))
+def release():
+    """The version of the only recording."""
+    [file] = FOLDER.glob("*.txt")
+    return file.stem
 
 
 def read(release):

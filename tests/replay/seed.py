@@ -1,12 +1,10 @@
-"""The chat that a release writes once, and from which each scenario starts. So old programs meet an upgraded chat, with their old tokens."""
+"""The chat that a release writes once, and from which each scenario starts. So the replay meets an upgraded chat, with tokens of that release."""
 
 import json
-import re
 import subprocess
 import tarfile
 import urllib.parse
 
-from tests.harness.doors import join
 from tests.harness.servers import until
 from tests.replay.chat import PASSWORD, Chat
 
@@ -37,12 +35,6 @@ def add_rooms(chat):
         chat.names[name] = urllib.parse.urlsplit(chat.output("user", "add", "alerts", "--webhook", room)).path
 
 
-def welcome_person(chat):
-    """A chat of 0.6.0 gets the rules of that version only when it needs them, as for a password that a person chooses."""
-    invitation = re.search(r"rt-\w+", chat.output("user", "add", "dana", "--invite"))[0]
-    assert join(chat.server, "dana", invitation, new_password=PASSWORD) == "in"
-
-
 def add_messages(chat):
     chat.post("expired", "short", "disk 2 is 80 % full")
     chat.output("settings", "set", "retain-room=short=1s", "--yes")
@@ -59,13 +51,11 @@ def add_messages(chat):
     chat.names["unknown"] = 999999
 
 
-def write(archive, folder, has_rules):
+def write(archive, folder):
     with Chat(folder, {}) as chat:
         chat.start()
         add_accounts(chat)
         add_rooms(chat)
-        if has_rules:
-            welcome_person(chat)
         add_messages(chat)
         chat.server.process.terminate()
         chat.server.process.wait()

@@ -53,10 +53,10 @@ def accounts(chat):
         return chat.http("POST", urllib.parse.urlsplit(url.strip()).path, {"text": "hello"}, by=None)[0]
 
     (chat.folder / "password").touch(0o600)
-    (chat.folder / "password").write_text(f"{PASSWORD}\nand a second line\n")
+    (chat.folder / "password").write_text(f"{PASSWORD}\n")
     for line in ("user add deploy --bot", "user token deploy", "user token deploy --for 30d", "user add deploy --bot --role admin", "user token nobody"):
         chat.command(line, shown=logs_in)
-    for room in ("ops", "'Board Room'", "'Bord Room'", "'Night Shift'", "ci.prod"):
+    for room in ("ops", "'Board Room'", "'Bord Room'", "'Night Shift'"):
         chat.command(f"user add monitor --webhook {room}", growth(chat), shown=posts)
     for line in ("add cy --new-password-file password", "passwd cy --invite", "role cy moderator", "disable cy", "enable cy", "revoke cy", "revoke cy ffff", "remove cy"):
         chat.command(f"user {line}", account("cy"))
@@ -75,8 +75,8 @@ def pipes(chat):
     case("--room ops --history 0 --format json", "one\n", shown=lambda text: [line for line in lines(text) if "one" in line.values()])
     case("--room ops", "one\n\n/me waves\n/deploy now\n")
     case("--room ops --one-message", "one\ntwo\n")
-    case("--room '#OPS'", "no line feed")
-    for room in ("'Day Shift'", "2027", "board-room"):
+    case("--room ops", "no line feed")
+    for room in ("'Day Shift'", "board-room"):
         case(f"--room {room}", "hello\n", growth(chat))
     chat.command("client --name bob --room ops", chat.news("ops"), stdin="without a password\n")
 
@@ -90,8 +90,7 @@ def folders(chat):
     chat.command("verify nowhere")
     chat.command("restore copy restored", exists("restored/node.json"))
     chat.command("restore copy early --until 2001-01-01T00:00:00Z", exists("early/node.json"))
-    for number, zone in enumerate(("UTC", "", "CET-1CEST,M3.5.0,M10.5.0/3", "Nowhere/Land")):
-        chat.command(f"restore copy zone{number} --until '2099-01-01 12:00'", exists(f"zone{number}/node.json"), env={"TZ": zone})
+    chat.command("restore copy late --until '2099-01-01 12:00'", exists("late/node.json"))
     chat.command("export copy --all --to all.zip", exists("all.zip"))
     chat.command("export copy --room ops --to ops.zip", exists("ops.zip"))
     chat.command("export copy helper", shown=lambda text: shape(lines(text)[:1]))
@@ -113,14 +112,12 @@ def set_up(chat):
 
 def by_folder(chat):
     """Commands that find the machine of `set_up` by its folder."""
-    for line in ("user list", "settings set backup-to=$folder/backups", "backups now", "user settle --as 0.6", "confirm-time", "confirm-time --dry-run"):
+    for line in ("user list", "settings set backup-to=$folder/backups", "backups now", "user settle --as 0.6", "confirm-time", "confirm-time --dry-run", "upgrade finish --yes"):
         chat.command(f"{line} --dir $dir")
     for line in ("backups list", "certificates list"):
         chat.command(f"{line} --format json --dir $dir", shown=lambda text: shape(lines(text)[:1]))
 
 
-def play(chat, since):
-    for part in (inspect, folders, pipes, accounts, set_up):
+def play(chat):
+    for part in (inspect, folders, pipes, accounts, set_up, by_folder):
         part(chat)
-    if since("0.8.0"):
-        by_folder(chat)

@@ -92,7 +92,7 @@ def controls(chat):
     chat.api("PATCH", f"{path}/$offer", "Shipped", lambda: chat.must("GET", f"{path}/$offer").get("controls"), by="helper")
 
 
-def play(chat, since):
+def play(chat):
     for query, rooms in {"?rooms=short&after=$expired": ["short"], "?rooms=short&after=0": ["short"], "?rooms=ops&after=$deleted": ["ops"]}.items():
         chat.note(f"GET events{query}", outcome(True, 200), Stream(chat, query, rooms).heard)
     for query in ("rooms=board-room", "rooms=nowhere", "after=soon"):
@@ -100,12 +100,10 @@ def play(chat, since):
     follow(chat, "")
     follow(chat, "?rooms=ops", ["ops"])
     follow(chat, "?rooms=", count=4)
-    follow(chat, "?x_trace=7", count=1)
+    follow(chat, "?memberships=false", count=4)
     chat.names["new_token"] = chat.output("user", "token", "helper")
     stream = Stream(chat, "", by="new_token")
     chat.post("said", "ops", "hello", by="bob")
     chat.note("GET events <a message in ops> by new_token", outcome(True, 200), stream.heard)
-    if since("0.6.0"):
-        commands(chat)
-    if since("0.7.0"):
-        controls(chat)
+    commands(chat)
+    controls(chat)

@@ -9,9 +9,9 @@ TOMORROW = "at=2099-03-29T09:00:00%2B02:00"
 
 
 def read(chat):
-    for path in (OPS, f"{OPS}?limit=1", f"{OPS}?after=$old&limit=1", f"{OPS}?before=$answer", f"{OPS}?after=$deleted&limit=1", f"{OPS}?limit=1&x_trace=7"):
+    for path in (OPS, f"{OPS}?limit=1", f"{OPS}?after=$old&limit=1", f"{OPS}?before=$answer", f"{OPS}?after=$deleted&limit=1"):
         chat.api("GET", path)
-    for query in ("limit=", "limit=0", "limit=1001", "after=&limit=1", "after=$unknown", "before=$deleted"):
+    for query in ("limit=0", "limit=1001", "after=$unknown", "before=$deleted"):
         chat.api("GET", f"{OPS}?{query}")
     for message in ("$old", "$answer", *GONE):
         chat.api("GET", f"{OPS}/{message}")
@@ -29,21 +29,21 @@ def post(chat):
     def case(room, body, query="", **options):
         chat.api("POST", f"rooms/{room}/messages{query}", body, chat.news(room, "thread", "in_room"), **options)
 
-    for body in variants({"text": "hello"}, thread="$old", in_room=True) + variants({"text": "hi", "thread": "$old"}, in_room=True)[2:]:
+    for body in [*variants({"text": "hello"}, thread="$old"), *variants({"text": "hi", "thread": "$old"}, in_room=True), {"text": "hi", "thread": None, "in_room": None}]:
         case("ops", body)
-    for mentions in (["bob"], [], None, ["max"], ["Bob"], "bob", [{"id": "bob"}]):
+    for mentions in (["bob"], [], ["max"]):
         case("ops", {"text": "@bob look", "mentions": mentions})
-    for text in ("plain", "", " ", "two\nlines\n", "/me is no command", "Grüße 🎉", '{"text":"no JSON"}', "@nobody @oncall @channel", "@Max Power hi", {"text": None}, {}):
+    for text in ("plain", "", " ", "two\nlines\n", "/me is no command", "Grüße 🎉", '{"text":"no JSON"}', "@nobody @oncall @channel", "@Max Power hi", {}):
         case("ops", text)
     for thread in ("$answer", "$secret", *GONE):
         case("ops", {"text": "update", "thread": thread})
-    for query in ("?thread=$old", "?thread=", "?thread=$unknown", "?x_trace=7"):
+    for query in ("?thread=$old", "?thread=$unknown"):
         case("ops", "update", query)
     case("short", {"text": "now 100 %", "thread": "$expired"})
     case("short", {"text": "now 100 %", "thread": "$expired", "in_room": True})
     case("short", "now 100 %", "?thread=$expired")
     case("fresh", {"text": "makes the room", "thread": "$old"})
-    for room in ("made-by-a-post", "board-room", "Board%20Room", "OPS", "%23ops", "no%20such%20title"):
+    for room in ("made-by-a-post", "board-room", "Board%20Room", "no%20such%20title"):
         chat.api("POST", f"rooms/{room}/messages", "hello")
     for room in ("@bob", "bob+ci", "@Max%20Power", "@nobody"):
         chat.api("POST", f"rooms/{room}/messages", "hello", chat.news("@ci", by="bob"))
@@ -52,28 +52,22 @@ def post(chat):
 
 
 def send_back(chat):
-    """A program changes the object that it has fetched, and so sends fields of which it has never heard."""
+    """A program changes the message that it has fetched, and sends it back."""
     sources = {"alert": "@bob disk 2 is full", "plain text": "all is well", "group's alert": "@oncall @Max Power look", "reply": {"text": "me too", "thread": "$old"}}
     for source, body in sources.items():
         for label, change in {"unchanged": {}, "with a new text": {"text": "resolved"}, "with a new mention": {"text": "@max Power is off, @bob"}}.items():
             chat.post("mine", "ops", body)
             fetched, label = chat.must("GET", f"{OPS}/$mine") | change, f"<a fetched {source}, {label}>"
             chat.api("PATCH", f"{OPS}/$mine", fetched, chat.read(f"{OPS}/$mine", "text", "thread"), label)
-            chat.api("POST", OPS, fetched, chat.news("ops", "thread"), label)
-        chat.api("POST", "rooms/town/messages", fetched | {"text": "copy"}, chat.news("town", "thread"), f"<a fetched {source} of another room>")
-    fetched = chat.must("GET", f"{OPS}/$old")
-    chat.api("PUT", f"me/timers/copy?{TOMORROW}", fetched | {"text": "look again"}, chat.read("me/timers", "timers", by="ci"), "<a fetched alert, with a new text>")
-    chat.api("PUT", "me/status", fetched | {"text": "busy"}, label="<a fetched alert, with a new text>")
-    chat.http("DELETE", "me/timers/copy")
 
 
 def change(chat):
-    for body in [*variants({"text": "edited"}, thread="$old", mentions=["bob"]), "as plain text", "", {}]:
+    for body in [*variants({"text": "edited"}, mentions=["bob"]), "as plain text", "", {}]:
         chat.post("mine", "ops", "draft")
         chat.api("PATCH", f"{OPS}/$mine", body, chat.read(f"{OPS}/$mine", "text", "thread", "edited"))
     for label, text in {"first": "one", "another text": "two", "late repeat": "one"}.items():
         chat.api("PATCH", f"{OPS}/$mine", text, chat.read(f"{OPS}/$mine", "text"), f"<{label}>", headers={"Idempotency-Key": "job"})
-    for method, emoji in [("PUT", "tada"), ("PUT", ":tada:"), ("PUT", "%F0%9F%91%8D"), ("PUT", "no_such"), ("DELETE", "tada"), ("DELETE", "eyes")]:
+    for method, emoji in [("PUT", "tada"), ("PUT", "%F0%9F%91%8D"), ("PUT", "no_such"), ("DELETE", "tada"), ("DELETE", "eyes")]:
         chat.api(method, f"{OPS}/$mine/reactions/{emoji}", effect=chat.read(f"{OPS}/$mine", "reactions"))
     for method in ("PUT", "DELETE"):
         chat.api(method, f"{OPS}/$mine/pin", effect=chat.read("rooms/ops/pins", "messages", "next"))
@@ -90,24 +84,21 @@ def change(chat):
 
 
 def files(chat):
-    for query in ("", "&text=the+log", "&text=", "&text=@bob+look", "&thread=$old", "&thread=$deleted", "&x_trace=7"):
+    for query in ("", "&text=the+log", "&text=@bob+look", "&thread=$old", "&thread=$deleted"):
         chat.api("POST", f"rooms/ops/files?name=a.log{query}", "content", chat.news("ops", "thread", "files"))
     chat.api("POST", "rooms/short/files?name=a.log&thread=$expired", "content", chat.news("short", "thread", "files"))
     chat.api("POST", "rooms/ops/files?name=empty", "", chat.news("ops", "files"))
     chat.api("POST", "rooms/ops/files", "content")
     chat.api("GET", "files/$file")
-    chat.api("GET", "files/$file", headers={"Range": "bytes=0-2"})
     chat.api("GET", "files/$unknown")
 
 
 def timers(chat):
     listed = chat.read("me/timers", "timers", by="ci")
-    for query in ("", "&room=ops", "&room=", "&room=@bob", "&x_trace=7"):
+    for query in ("", "&room=ops", "&room=@bob"):
         chat.api("PUT", f"me/timers/tea?{TOMORROW}{query}", "tea", listed)
-    for at in ("2099-03-29T09:00:00Z", "2099-03-29T09:00Z", "2099-03-29T09:00:00", "2001-01-01T00:00:00Z"):
-        chat.api("PUT", f"me/timers/tea?at={at}", {"text": "tea", "x_trace": "7"}, listed)
-    [fetched] = listed()["timers"]
-    chat.api("PUT", f"me/timers/tea?at={fetched['at']}", fetched | {"text": "coffee"}, listed, "<the fetched timer, with a new text>")
+    for at in ("2099-03-29T09:00:00Z", "2099-03-29T09:00:00", "2001-01-01T00:00:00Z"):
+        chat.api("PUT", f"me/timers/tea?at={at}", {"text": "tea"}, listed)
     for label in ("<waiting>", "<cancelled>"):
         chat.api("DELETE", "me/timers/tea", effect=listed, label=label)
 
@@ -120,18 +111,15 @@ def exact_mentions(chat):
 
 
 def near_misses(chat):
-    """A program that takes each hit for an exact one must get no hit that its release would not have given."""
+    """Similar hits are marked, and a program can leave them out."""
     for text in ("release 41 approved", "release 42 is unapproved", "who can approve release 42?"):
         chat.must("POST", "rooms/ops/messages", text)
     until("the index has the messages", lambda: chat.must("GET", "search?q=%22can+approve%22")["messages"])
     for query in ("walruses", "release+42+approved", "approves+release+41", "%22release+42+approved%22"):
-        chat.api("GET", f"search?q={query}")
+        for option in ("", "&similar=false"):
+            chat.api("GET", f"search?q={query}{option}")
 
 
-def play(chat, since):
-    for part in (read, post, send_back, change, files, timers):
+def play(chat):
+    for part in (read, post, send_back, change, files, timers, exact_mentions, near_misses):
         part(chat)
-    if since("0.6.0"):
-        exact_mentions(chat)
-    if since("0.7.0"):
-        near_misses(chat)

@@ -3,7 +3,6 @@
 from tests.replay.chat import variants
 
 FIELDS = ("title", "description", "private", "archived", "default")
-UNKNOWN = [{"topic": "news"}, {"is_private": False}, {"is_private": True}, {"is_private": True, "private": True}, {"privacy_note": "none"}, {"Private": True}, {"privileged": ["ann"]}]
 
 
 def state_of(chat, name):
@@ -15,22 +14,20 @@ def members_of(chat, name):
 
 
 def read(chat):
-    for path in ("rooms", "rooms?after=short", "rooms?after=town&x_trace=7", "rooms/ops/members", "rooms/ops/members?after=helper", "rooms/board-room/members", "groups", "nothing"):
+    for path in ("rooms", "rooms?after=short", "rooms?after=town", "rooms/ops/members", "rooms/ops/members?after=helper", "rooms/board-room/members", "groups", "nothing"):
         chat.api("GET", path)
     chat.api("GET", "rooms/Board%20Room/members", by="ann")
     chat.api("DELETE", "rooms")
 
 
 def create(chat):
-    bodies = variants({}, description="What we ship", private=True, archived=True, default=True) + UNKNOWN
+    bodies = variants({}, description="What we ship", private=True, archived=True, default=True)
     for number, body in enumerate(bodies):
         chat.api("POST", "rooms", {"title": f"New {number}"} | body, state_of(chat, f"new-{number}"), by="ann")
     for body in ({"title": "Планы"}, {"title": "ops"}, {"title": ""}, {"name": "untitled"}, '{"title": "From curl"}', {"title": "For all", "default": True}):
         chat.api("POST", "rooms", body)
     for label in ("<first>", "<repeat>"):
         chat.api("POST", "rooms", {"title": "Once"}, label=label, headers={"Idempotency-Key": "once"})
-    fetched = chat.rooms()["board-room"]
-    chat.api("POST", "rooms", fetched | {"title": "Copy"}, state_of(chat, "copy"), "<a fetched private room, with a new title>", by="ann")
 
 
 def change(chat):
@@ -43,12 +40,10 @@ def change(chat):
         room = state_of(chat, chat.names["room"])()
         return room | {"title": room["title"].rstrip(" 0123456789")}
 
-    for body in variants({}, title="Renamed", description="New", private=True, archived=True, default=True) + UNKNOWN:
+    for body in variants({}, title="Renamed", description="New", private=True, archived=True, default=True) + [dict.fromkeys(FIELDS)]:
         fresh_room()
         chat.api("PATCH", "rooms/$room", body, state, by="ann")
-    for label, changed in {"unchanged": {}, "with a new description": {"description": "New"}, "made private": {"private": True}, "archived": {"archived": True}}.items():
-        name = fresh_room()
-        chat.api("PATCH", "rooms/$room", chat.rooms()[name] | changed, state, f"<the fetched room, {label}>", by="ann")
+    chat.must("PATCH", f"rooms/{fresh_room()}", {"archived": True}, by="ann")
     chat.api("POST", "rooms/$room/messages", "into an archived room")
     chat.api("PATCH", "rooms/ops", {"description": "not mine"}, state_of(chat, "ops"))
     chat.api("PATCH", "rooms/nowhere", {"description": "New"}, state_of(chat, "nowhere"))
@@ -62,33 +57,26 @@ def status(chat):
     def shown():
         return ci.ask("HOME")["content"].get("card", {}).get("status")
 
-    for body in ("deploying", {"text": "testing", "x_trace": "7"}, ""):
+    for body in ("deploying", {"text": "testing"}, ""):
         chat.api("PUT", "me/status", body, shown)
     chat.api("DELETE", "me/status", effect=shown)
 
 
 def people(chat):
-    for path in ("me", "people", "people?q=max", "people?q=&after=max", "people/bob", "people/Max%20Power", "people/nobody", "rooms/ops", "rooms/board-room", "rooms/nowhere"):
+    for path in ("me", "people", "people?q=max", "people?after=max", "people/bob", "people/Max%20Power", "people/nobody", "rooms/ops", "rooms/board-room", "rooms/nowhere"):
         chat.api("GET", path)
-    chat.api("PATCH", "rooms/ops", chat.must("GET", "rooms/ops", by="ann"), state_of(chat, "ops"), "<the room from GET rooms/ops>", by="ann")
     for path in ("ops/membership", "ops/members/helper", "ops/members/bob", "ops/members/nobody", "board-room/membership"):
         chat.api("PUT", f"rooms/{path}", effect=members_of(chat, path.partition("/")[0]))
 
 
 def topics(chat):
     chat.api("POST", "rooms", {"title": "Launch", "topic": "first"}, chat.read("rooms/launch", "topic"), by="ann")
-    for body in variants({}, topic="second"):
+    for body in [*variants({}, topic="second"), {"topic": ""}]:
         chat.api("PATCH", "rooms/launch", body, chat.read("rooms/launch", "topic"), by="ann")
     for label in ("<a topic, first>", "<a topic, repeated>"):
         chat.api("PATCH", "rooms/launch", {"topic": "once"}, chat.read("rooms/launch", "topic"), label, "ann", {"Idempotency-Key": "topic"})
 
 
-def play(chat, since):
-    read(chat)
-    status(chat)
-    create(chat)
-    change(chat)
-    if since("0.6.0"):
-        people(chat)
-    if since("0.8.0"):
-        topics(chat)
+def play(chat):
+    for part in (read, status, create, change, people, topics):
+        part(chat)

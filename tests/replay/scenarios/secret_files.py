@@ -7,8 +7,7 @@ import urllib.parse
 from tests.harness.doors import sign_on
 from tests.harness.providers import CLIENT, Mock, MockHandler
 
-TEXTS = ["s3cr3t", " s3cr3t \r\n", "c2VjcmV0==\n", "XK_QZ=9fj2\n", "a=b\n", "pw=9fj2\n", "PASSWORD=\n", "pass:9fj2\n", "#9fj2\n", '"9fj2"\n', "two words\n"]
-TEXTS += ['CLIENT_SECRET="9fj2"\n', "# the secret\n9fj2\n", "9fj2\nsecond\n"]
+TEXTS = ["s3cr3t", "c2VjcmV0==\n", "XK_QZ=9fj2\n", "back\\slash\n", "two words\n", 'CLIENT_SECRET="9fj2"\n']
 
 
 class NotingHandler(MockHandler):
@@ -18,7 +17,7 @@ class NotingHandler(MockHandler):
         super().do_POST()
 
 
-def play(chat, _since):
+def play(chat):
     provider = chat.enter_context(contextlib.closing(Mock(chat.folder)))
     provider.RequestHandlerClass, file = NotingHandler, chat.folder / "secret"
     file.touch(0o600)

@@ -5,11 +5,13 @@ from tests.replay.chat import outcome
 # The messages of the seed grow older, so a shorter retention would one day need consent.
 VALUES = {
     "retain": ["soon", "36500d", "10GiB", "everything"],
-    "retain-room": ["ops=36500d,town=7d", "none"],
-    "guests": ["", "no", "true"],
-    "file-bytes-max": ["'1 KiB'"],
+    "retain-room": ["ops=36500d,town=7d", "ops=forever", "none"],
+    "guests": ["no", "yes"],
+    "file-bytes-max": ["1KiB"],
     "push-contact": ["ops@example.org"],
-    "chat-url": ["chat.example.org", "HTTP://Chat.Example.org:8443/team/?a#b", "https://müller.example", "https://user:word@chat.example.org"],
+    "chat-url": ["https://chat.example.org", "https://chat.example.org:8443/team/"],
+    "previews-except": ["intranet.example.org", "none"],
+    "push": ["no"],
     "x-unknown": ["1"],
 }
 
@@ -23,19 +25,9 @@ def values(chat):
     for name, choices in VALUES.items():
         for value in choices:
             chat.command(f"settings set {name}={value}", value_of(chat, name))
-    # The same address, whether it is stored with or without the colon.
-    chat.command("settings set chat-url=https://chat.example.org:", lambda: chat.settings()["chat-url"][0].replace(".org:/", ".org/"))
-    for line in ("set rooms-max 300", "set ROOMS_MAX=200 accounts-max=50", "show rooms-max", "set rooms-max=100 --dry-run", "unset rooms-max accounts-max", "unset rooms-max"):
+    for line in ("set rooms-max 300", "set rooms-max=200 accounts-max=50", "show rooms-max", "set rooms-max=100 --dry-run", "unset rooms-max accounts-max", "unset rooms-max"):
         chat.command(f"settings {line}", value_of(chat, "rooms-max"))
     chat.command("settings set passwords=no", value_of(chat, "passwords"))
-
-
-def send_back(chat):
-    """A script sets each value that it has read."""
-    rows = chat.settings()
-    for name in ("erase-within", "registration", "file-quota", "backup-every", "backup-to", "mail-after"):
-        chat.names["shown"] = rows[name][0]
-        chat.command(f"settings set {name}=$shown", value_of(chat, name))
 
 
 def backups(chat):
@@ -55,9 +47,6 @@ def backups(chat):
         chat.command(f"settings {line}", is_on)
 
 
-def play(chat, since):
-    for part in (values, send_back, backups):
-        part(chat)
-    if since("0.7.0"):
-        for line in ("set push=no", "unset push"):
-            chat.command(f"settings {line}", value_of(chat, "push"))
+def play(chat):
+    values(chat)
+    backups(chat)

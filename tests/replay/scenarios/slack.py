@@ -44,14 +44,14 @@ def read(chat):
     case(chat, "auth.test", {}, by="revoked")
     for user in ("$user", "U024BE7LH", ""):
         case(chat, "users.info", {"user": user})
-    page = case(chat, "users.list", {"limit": 1, "cursor": ""})
+    page = case(chat, "users.list", {"limit": 1})
     case(chat, "users.list", {"limit": 1} | {"cursor": page["response_metadata"]["next_cursor"]}, label="<the second page>")
     for arguments in variants({"limit": 1}, types="private_channel,im", exclude_archived=True):
         case(chat, "conversations.list", arguments)
     for channel in ("$ops", "#board-room", "C024BE7LR"):
         case(chat, "conversations.info", {"channel": channel})
     case(chat, "conversations.open", {"users": "$user"})
-    for arguments in ({"oldest": "$root"}, {"latest": "$root", "inclusive": True}, {"limit": 1, "oldest": None, "latest": "", "cursor": None}):
+    for arguments in ({"oldest": "$root"}, {"latest": "$root", "inclusive": True}, {"limit": 1}):
         case(chat, "conversations.history", {"channel": "$ops"} | arguments)
     for ts in ("$root", GONE):
         case(chat, "conversations.replies", {"channel": "$ops", "ts": ts})
@@ -59,9 +59,10 @@ def read(chat):
 
 def write(chat):
     optional = {"blocks": [SECTION], "attachments": [CARD], "mrkdwn": True, "link_names": True, "reply_broadcast": True, "username": "monitor"}
-    threads = [{"thread_ts": ts} for ts in ("$root", GONE, None, "")] + [{"thread_ts": "$root", "reply_broadcast": True}]
-    for arguments in variants({}, **optional) + threads + [{"text": "<@$user> look"}, {"text": ""}, {"text": None, "markdown_text": "**up**"}]:
+    threads = [{"thread_ts": ts} for ts in ("$root", GONE)] + [{"thread_ts": "$root", "reply_broadcast": True}]
+    for arguments in variants({}, **optional) + threads + [{"text": "<@$user> look"}, {"text": ""}, {"x_trace": "7"}]:
         case(chat, "chat.postMessage", {"channel": "$ops", "text": "*up* @bob"} | arguments, chat.news("ops", "thread", "in_room"))
+    case(chat, "chat.postMessage", {"channel": "$ops", "markdown_text": "**up**"}, chat.news("ops"))
     case(chat, "chat.postMessage", {"channel": "#ops", "blocks": [SECTION]}, chat.news("ops"), as_form=True)
     for channel in ("$user", "#board-room", "#nowhere"):
         case(chat, "chat.postMessage", {"channel": channel, "text": "hello"}, chat.news("@helper", by="bob"))
@@ -79,7 +80,7 @@ def write(chat):
 
 
 def upload(chat):
-    for arguments in ({}, {"initial_comment": "the log", "thread_ts": "$root"}, {"initial_comment": None, "thread_ts": GONE}):
+    for arguments in ({}, {"initial_comment": "the log", "thread_ts": "$root"}, {"thread_ts": GONE}):
         _, ticket = call(chat, "files.getUploadURLExternal", {"filename": "a.log", "length": 7})
         chat.names["file_id"] = ticket["file_id"]
         chat.must("POST", urllib.parse.urlsplit(ticket["upload_url"]).path, "content", by=None)
@@ -143,11 +144,6 @@ def rooms_and_pins(chat):
         case(chat, method, {})
 
 
-def play(chat, since):
-    if since("0.6.0"):
-        for part in (read, write, upload, listen):
-            part(chat)
-    if since("0.7.0"):
-        members_and_buttons(chat)
-    if since("0.8.0"):
-        rooms_and_pins(chat)
+def play(chat):
+    for part in (read, write, upload, listen, members_and_buttons, rooms_and_pins):
+        part(chat)

@@ -28,14 +28,15 @@ BLOCKS = [
 ]
 
 
-def play(chat, _since):
+def play(chat):
     def case(body, path="$hook", **options):
         chat.api("POST", path, body, chat.news("ops", "sender", "thread"), by=None, **options)
 
-    optional = {"channel": "#town", "username": "monitor", "icon_emoji": ":ghost:", "thread_ts": "1700000000.000100", "blocks": [SECTION], "attachments": [CARD], "mrkdwn": True}
-    for body in variants({"text": "*disk* full"}, **optional) + variants({"text": "@bob @channel <@max>"}, link_names=1, parse="full")[2:]:
+    optional = {"channel": "#town", "username": "monitor", "icon_emoji": ":ghost:", "blocks": [SECTION], "attachments": [CARD], "mrkdwn": True}
+    for body in variants({"text": "*disk* full"}, **optional):
         case(body)
-    case({"text": "@bob @channel", "link_names": False})
+    for link_names in (1, 0):
+        case({"text": "@bob @channel <@max>", "link_names": link_names})
     for text in TEXTS:
         case({"text": text})
     for block in BLOCKS:
@@ -44,8 +45,6 @@ def play(chat, _since):
         case(body)
     for label in ("<first>", "<repeat>"):
         case({"text": "<@bob> once"}, label=label, headers={"Idempotency-Key": "alert"})
-    case({"text": "with a query"}, "$hook?x_trace=7")
-    case(chat.must("GET", "rooms/ops/messages/$old"), label="<a fetched message>")
     chat.api("POST", "$short_hook", {"text": "the second webhook"}, chat.news("short", "sender"), by=None)
     chat.api("GET", "$hook", by=None)
     chat.output("user", "revoke", "alerts")

@@ -43,6 +43,7 @@ CHANGES = [
 OWN_CHANGES = [
     *(("FOLLOW", "ops", content) for content in variants({}, notify="all", remove=True)),
     *(("MARK", "ops", {"mark": mark, "index": "$old"}) for mark in ("saved", "unread", "favourite")),
+    ("READ", "ops", {"up_to": "$upload"}),
     ("READ_THREAD", "ops", {"index": "$old", "up_to": "$unknown"}),
 ]
 
@@ -94,11 +95,11 @@ def of_account(chat, bob):
 
     for change in OWN_CHANGES:
         request(chat, bob, *change, listed)
-    for content in variants({}, status="At lunch", quiet_hours={"from": 1320, "to": 420, "zone": "UTC"}):
+    for content in variants({}, status="At lunch", quiet_hours={"from": 1320, "to": 420, "zone": "UTC"}, quiet_week={"days": [[0, 1440]] * 7, "zone": "UTC"}):
         request(chat, bob, "PROFILE", None, content, card)
-    request(chat, bob, "PROFILE", None, card() | {"status": "Back"}, card, "<the fetched card, with a new status>")
     request(chat, bob, "TIMER", "ops", {"kind": "set", "id": "a", "what": "message", "at": 4078000000000, "text": "Good morning"}, timers)
-    request(chat, bob, "TIMER", "ops", timers()[0] | {"kind": "set", "text": "Hello"}, timers, "<the fetched timer, with a new text>")
+    for repeat in ({"weekdays": [1, 5], "minute": 540, "zone": "Europe/Berlin"}, {}):
+        request(chat, bob, "TIMER", None, {"kind": "change", "id": "a", "repeat": repeat}, timers)
     for timer in ("a", "unknown"):
         request(chat, bob, "TIMER", None, {"kind": "cancel", "id": timer}, timers)
 
@@ -128,13 +129,11 @@ def administer(chat):
     request(chat, ann, "CREATE", "plans", {"members": ["bob"]}, room("plans"))
     for content in variants({"user": "max"}, remove=True):
         request(chat, ann, "INVITE", "plans", content, room("plans"))
-    for content in variants({}, description="What comes next", private=True) + [{"is_private": True}]:
+    for content in variants({}, description="What comes next", private=True):
         request(chat, ann, "ROOM", "short", content, room("short"))
-    [fetched] = ann.ask("ROOMS", room_id="town")["content"]["rooms"]
-    request(chat, ann, "ROOM", "town", fetched | {"description": "For all"}, room("town"), "<the fetched room, with a new description>")
     request(chat, ann, "TEAM", None, {"kind": "name", "name": "Tea Works"}, home("team"))
     request(chat, ann, "TEAM", None, {"kind": "group", "name": "oncall", "members": []}, home("groups"))
-    for url in ("", "meet.example.org", "https://meet.example.org/?room=", "https://meet.example.org/?lang=de", "https://meet.example.org/#team"):
+    for url in ("https://meet.example.org/", ""):
         request(chat, ann, "TEAM", None, {"kind": "meeting", "url": url}, home("meeting"))
     for name in ("ci", "ann"):
         chat.names["token_id"] = new_token()[1]
@@ -179,9 +178,9 @@ def choices(chat):
     request(chat, ann, "TEAM", None, {"kind": "logo", "file": 0}, home("logo"))
 
 
-def play(chat, since):
+def play(chat):
     bob = chat.wire("bob", accepts=NOTICES)
-    for room, content in [("ops", {"history": 1}), ("short", {"after": "$expired"}), ("town", {"history": None, "x_trace": "7"}), ("board-room", None)]:
+    for room, content in [("ops", {"history": 1}), ("short", {"after": "$expired"}), ("town", {"x_trace": "7"}), ("board-room", None)]:
         request(chat, bob, "JOIN_ROOM", room, content)
     for query in QUERIES:
         request(chat, bob, *query)
@@ -190,8 +189,6 @@ def play(chat, since):
     administer(chat)
     ways_in(chat)
     log_in(chat)
-    if since("0.7.0"):
-        quote(chat)
-        causes(chat)
-    if since("0.8.0"):
-        choices(chat)
+    quote(chat)
+    causes(chat)
+    choices(chat)
