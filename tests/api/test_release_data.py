@@ -10,8 +10,10 @@ import itertools
 import json
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 import zipfile
@@ -21,7 +23,16 @@ from pathlib import Path
 from tests.harness.bots import connect, events_of
 from tests.harness.doors import ask, join
 from tests.harness.machines import Machine, run
-from tests.harness.servers import ENV, PROGRAM, ROOT, Client, Cluster, Server, until
+from tests.harness.servers import (
+    DEADLINE,
+    ENV,
+    PROGRAM,
+    ROOT,
+    Client,
+    Cluster,
+    Server,
+    until,
+)
 
 
 def covers(found, wanted):
@@ -53,8 +64,12 @@ def status_of(server, *key):
 def first_messages(server, question, token):
     """The first events of a stream that are messages."""
     headers = {"Authorization": f"Bearer {token}"} | ({"Last-Event-ID": question["last"]} if "last" in question else {})
-    with contextlib.closing(connect(server)) as connection:
+    with contextlib.closing(connect(server)) as connection, contextlib.ExitStack() as stack:
         connection.request("GET", f"/api/v1/events?{question['events']}", headers=headers)
+        # Heartbeats keep the stream open while a message is missing.
+        watchdog = threading.Timer(DEADLINE, connection.sock.shutdown, [socket.SHUT_RDWR])
+        watchdog.start()
+        stack.callback(watchdog.cancel)
         messages = ({"event": name, "data": data} for name, data, _ in events_of(connection.getresponse()) if name == "message")
         return list(itertools.islice(messages, question["count"]))
 
@@ -358,9 +373,9 @@ class Snapshot10(Sample):
         tokens = {account["name"]: account["tokens"][0] for account in self.expected["accounts"] if account.get("tokens")}
         carol = self.enterContext(Client(self.server, "carol", tokens["carol"], ["plans-early"]))
         carol.ask("INVITE", room_id="plans-early", content={"user": "ci"})
-        before = carol.ask("CHAT", room_id="plans-early", content="before")["seq"]
         carol.say("talk", "plans-early")
         carol.say("order", "carol+ci")
+        before = answer_to(self.server, {"get": "rooms/plans-early/messages"}, tokens["ci"])["messages"][-1]["id"] - 1
         for token in tokens["ci"], self.expected["new_token"]:
             for query, texts in {"": ["order", "talk"], "&memberships=false": ["order"]}.items():
                 events = first_messages(self.server, {"events": f"after={before}{query}", "count": len(texts)}, token)
