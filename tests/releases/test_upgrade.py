@@ -14,7 +14,7 @@ from tests.harness.writers import Writer
 # Versions 0.9.0 and 0.8.0.
 RELEASE, OLDER = os.environ["RELEASE_PROGRAM"], os.environ["OLDER_PROGRAM"]
 ROOMS = ["north", "south"]
-REMEDY = re.compile(r"0\.8.*stop all servers", re.IGNORECASE)
+REMEDY = re.compile(r"a version before 0\.9.* stop all (its )?servers")
 
 
 def attempt(site, server, *words):
