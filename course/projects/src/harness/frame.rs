@@ -39,7 +39,7 @@ pub(super) fn read<M: Protocol>(mut stream: impl Read) -> Option<Outcome<Frame<M
     stream.read_exact(&mut bytes[4..]).ok()?;
     Some(match serde_json::from_slice(&bytes[4..]) {
         Ok(message)
-            if !M::HAS_OPTIONAL_FIELDS
+            if M::may_hide_a_missing_field(&message)
                 && length <= COMPARED_BYTES_MAX
                 && let Ok(sent) = serde_json::from_slice(&bytes[4..])
                 && let Some(field) = missing(&json!(message), &sent) =>

@@ -38,13 +38,15 @@ pub(crate) trait Protocol: Clone + Serialize + DeserializeOwned + Send + 'static
     type Observer: Observer<Self>;
     /// The rule that a malformed frame breaks.
     const FRAMING: Rule;
-    /// Whether a message may lack the fields for which `Deserialize` has a default.
-    const HAS_OPTIONAL_FIELDS: bool;
 
     /// The author. The first message on a connection tells the proxy who has opened it.
     fn sender(&self) -> &str;
     /// The text beside its arrow in a diagram, or why its content is malformed.
     fn label(&self) -> Outcome<String>;
+    /// Whether `Deserialize` may have filled in a field that the protocol requires of the sender.
+    fn may_hide_a_missing_field(&self) -> bool {
+        false
+    }
     /// Whether it is repeated all the time, like a heartbeat.
     fn is_routine(&self) -> bool;
     /// The colour of its arrow in a replay.

@@ -33,7 +33,6 @@ pub(crate) const STAGES: &[Stage] = &[
 impl Protocol for Message {
     type Observer = watch::Watch;
     const FRAMING: harness::Rule = harness::Rule(1, 1, "frames");
-    const HAS_OPTIONAL_FIELDS: bool = true;
 
     fn sender(&self) -> &str {
         &self.sender_id

@@ -17,7 +17,7 @@ mod steps;
 mod timers;
 pub(crate) mod watch;
 
-use message::{Body, Entry, Message};
+use message::{Body, Entry, Message, Post, Snapshot};
 
 use crate::checks::safety::{FIELDS, Safety};
 use crate::harness::{self, Outcome, Protocol, Rule};
@@ -40,7 +40,6 @@ pub(crate) const STAGES: &[Stage] = &[
 impl Protocol for Message {
     type Observer = Safety;
     const FRAMING: Rule = FIELDS;
-    const HAS_OPTIONAL_FIELDS: bool = false;
 
     fn sender(&self) -> &str {
         &self.from
@@ -88,6 +87,22 @@ impl Protocol for Message {
             ),
             Body::Forgotten { up_to } => format!("FORGOTTEN up to {up_to}"),
         })
+    }
+
+    /// `leader`, `post` and `time` have defaults.
+    fn may_hide_a_missing_field(&self) -> bool {
+        let is_default = |post: &Post| post.time == 0;
+        match &self.body {
+            Body::Status { leader, .. } | Body::NotLeader { leader } => leader.is_none(),
+            Body::AppendEntries(request) => {
+                request.entries.iter().any(|entry| entry.post.as_ref().is_none_or(is_default))
+            }
+            Body::Messages { posts }
+            | Body::InstallSnapshot { snapshot: Snapshot { posts, .. }, .. } => {
+                posts.iter().any(is_default)
+            }
+            _ => false,
+        }
     }
 
     fn is_routine(&self) -> bool {
