@@ -5,24 +5,28 @@
 //!   --listen  ROUNDTABLE_LISTEN  {"listen": …}  127.0.0.1:7001
 //! ```
 //!
-//! The command line is parsed first. Then [`flags_of_file`] turns the settings file into further flags. So each setting is described
+//! The command line is parsed first. Then [`flags_and_warnings`] turns the settings file into further flags. So each setting is described
 //! and checked in one place, [`ServerSettings`].
 
+use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::domain::Address;
+use crate::domain::NodeId;
+use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 use crate::domain::input::address::SERVER_PORT;
 use crate::domain::input::name;
 use crate::error::StartError;
+use crate::server::settings::Retain;
+use crate::server::settings::Timing;
 
 pub(crate) mod addresses;
 mod file;
 pub(crate) mod given;
 pub mod key_file;
 pub(crate) mod moved;
-pub(crate) mod old;
 pub(crate) mod options;
 pub(crate) mod outbound;
 pub(crate) mod outside;
@@ -30,23 +34,18 @@ pub(crate) mod settings;
 pub(crate) mod sign_on;
 pub(crate) mod stores;
 
-#[doc(hidden)]
-pub use crate::compat::paths::config::*;
-pub use crate::compat::settings::{MoreSettings, Settings};
 use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};
 pub(crate) use file::flags_and_warnings;
-pub use file::flags_of_file;
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) use file::{FILE_BYTES_MAX, fields_of};
 pub(crate) use settings::ServerSettings;
-pub use settings::Tuning;
+pub(crate) use settings::Tuning;
 
 /// The default UDP port for discovery.
-pub const DISCOVERY_PORT: u16 = 5007;
+pub(crate) const DISCOVERY_PORT: u16 = 5007;
 /// The default name of the cluster.
-pub const CLUSTER: &str = crate::domain::checked::DEFAULT_CLUSTER;
+pub(crate) const CLUSTER: &str = crate::domain::checked::DEFAULT_CLUSTER;
 /// The default limit for frames, in bytes.
 pub const FRAME_BYTES_MAX: usize = crate::network::framing::FRAME_BYTES_MAX;
 /// The port of a time server, if none is given.
@@ -71,7 +70,9 @@ impl ServerSettings {
 
     /// [`resolve`](Self::resolve) without the key.
     pub(crate) fn check(&mut self) -> Result<(), StartError> {
-        self.adapt_old_values();
+        if self.data.is_none() && !self.data().exists() {
+            self.data = folder_of_old_id(Path::new("data"), &self.id);
+        }
         self.listen = clean_address("--listen", &self.listen, None)?;
         self.listen_at = resolve_listen("--listen", &self.listen)?;
         self.advertise_ip = advertised_ip(self.listen_at.ip(), self.advertise.is_some())?;
@@ -115,9 +116,23 @@ impl ServerSettings {
         } else if self.design.elects_by_itself() && self.election.is_some() {
             "has its own leader election; remove --election and ROUNDTABLE_ELECTION"
         } else {
-            return Ok(());
+            return self.check_heartbeat_interval();
         };
         usage(format!("the design {} {problem}", self.design))
+    }
+
+    /// A late heartbeat must not cost the leader of a replicated log its leadership.
+    fn check_heartbeat_interval(&self) -> Result<(), StartError> {
+        let (design, interval) = (self.design, self.tuning.heartbeat_interval_ms);
+        let timeout = Timing::default().leader_timeout(design).as_millis() as u64;
+        if design.has_one_order() && interval > timeout / 3 {
+            return usage(format!(
+                "--heartbeat-interval-ms {interval} is too long: the design {design} replaces a leader that is silent for \
+                 {timeout} ms; give at most {}",
+                timeout / 3
+            ));
+        }
+        Ok(())
     }
 
     /// The data folder. It need not exist.
@@ -141,6 +156,10 @@ impl ServerSettings {
 impl Tuning {
     /// Refuses numbers that do not fit each other.
     fn check(&self) -> Result<(), StartError> {
+        if self.frame_bytes_max >= MESSAGE_BYTES_LIMIT {
+            let (bytes, most) = (self.frame_bytes_max, MESSAGE_BYTES_LIMIT - 1);
+            return usage(format!("--frame-bytes-max {bytes} is too large; give at most {most}"));
+        }
         // Each with the least that it may be, and what that is.
         let numbers = [
             (
@@ -179,6 +198,14 @@ impl Tuning {
 
 fn usage<T>(text: String) -> Result<T, StartError> {
     Err(StartError::Usage(text))
+}
+
+/// Version 0.1 named the default data folder for the id as it was typed, before it was converted to `id`.
+fn folder_of_old_id(parent: &Path, id: &NodeId) -> Option<PathBuf> {
+    let is_its = |entry: &fs::DirEntry| {
+        name::server::<NodeId>(&entry.file_name().to_string_lossy()).as_ref() == Ok(id)
+    };
+    fs::read_dir(parent).ok()?.flatten().find(is_its).map(|entry| entry.path())
 }
 
 #[cfg(test)]

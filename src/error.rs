@@ -6,7 +6,7 @@
 use std::io;
 use std::path::PathBuf;
 
-pub use crate::domain::request_error::RequestError;
+pub(crate) use crate::domain::request_error::RequestError;
 
 /// Why a server or a client cannot run. Each variant requires a different action of the operator.
 #[derive(Debug, thiserror::Error)]

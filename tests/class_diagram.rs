@@ -116,7 +116,7 @@ fn the_domain_has_the_diagrams_fields_and_methods() {
         MessageType::Sync,
         MessageType::MetadataUpdate,
     ];
-    assert!(types.map(MessageType::as_str).iter().eq(names));
+    assert!(types.map(<&str>::from).iter().eq(names));
 
     let _: fn(VectorClock) -> BTreeMap<Incarnation, u64> = |clock| clock.timestamps;
     let _: fn(&VectorClock) -> VectorClock = VectorClock::copy;

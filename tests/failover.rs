@@ -6,13 +6,13 @@
 
 mod support;
 
-use roundtable::client::{ChatClient, ClientSettings, Event};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
 use support::cluster::Cluster;
 use support::{DEADLINE, ROOM};
 
 fn next_text(client: &ChatClient) -> String {
     loop {
-        if let Event::Delivered(message) = client.events().recv_timeout(DEADLINE).unwrap() {
+        if let ClientEvent::Delivered(message) = client.events().recv_timeout(DEADLINE).unwrap() {
             return message.text;
         }
     }

@@ -1,15 +1,8 @@
-//! Checks the structure of the code: the direction of imports, the one appender and the one decoder of entries, and the public items.
+//! Checks the structure of the code: the direction of imports, the one appender and the one decoder of entries, and where old rules are known.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
-const NEW_PUBLIC_ITEMS: &[&str] = &[];
-/// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
-const UNGUARDED: &str = "$is_planted plant plant_everywhere fuzzing History::iter as_str InviteArgs Removal run_filter run_interactive run_user";
-/// The number of public structs and enums without `#[non_exhaustive]`. All are released, so it never changes.
-const FIXED_TYPES: usize = 372;
 
 /// The modules of `src/server/` by floor, the lowest first. Each imports only from lower floors and from its own group.
 const FLOORS: [&[&str]; 6] = [
@@ -43,8 +36,7 @@ fn imports() -> BTreeMap<String, BTreeSet<String>> {
     let src = root().join("src");
     let is_for_tests = |path: &Path| {
         let path = path.strip_prefix(&src).unwrap().display().to_string();
-        // The others only re-export from `compat`.
-        ["test", "fuzzing", "simulation", "compat"].iter().any(|word| path.contains(word))
+        ["test", "fuzzing", "simulation"].iter().any(|word| path.contains(word))
     };
     let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for path in files(&src).into_iter().filter(|path| !is_for_tests(path)) {
@@ -78,8 +70,8 @@ fn no_module_imports_one_that_imports_it() {
 }
 
 #[test]
-fn the_top_of_src_has_only_the_parts_and_the_program_uses_no_released_path_of_a_helper() {
-    let parts = "cli client compat config domain error gateway import lib main network search server storage system testing trace";
+fn the_top_of_src_has_only_the_parts() {
+    let parts = "cli client config domain error gateway import lib main network search server storage system testing trace";
     let entries = root().join("src").read_dir().unwrap().map(|entry| entry.unwrap().path());
     let top: BTreeSet<_> =
         entries.map(|path| path.file_stem().unwrap().display().to_string()).collect();
@@ -88,11 +80,6 @@ fn the_top_of_src_has_only_the_parts_and_the_program_uses_no_released_path_of_a_
         parts.split(' ').map(String::from).collect(),
         "give a helper the home that uses it"
     );
-    // The test for cycles cannot follow a released path.
-    let imported: BTreeSet<_> = imports().into_values().flatten().collect();
-    let released =
-        ["explain", "input", "logging", "open_files", "system_limits", "threads", "visible"];
-    assert!(!released.iter().any(|name| imported.contains(*name)), "{imported:?}");
 }
 
 /// The files below `src/server/` without tests: the path of each one's module, and its code without comments.
@@ -201,7 +188,10 @@ fn the_oldest_supported_rust_is_the_one_that_is_tested() {
     let has =
         |file: &str, text: &str| fs::read_to_string(root().join(file)).unwrap().contains(text);
     assert!(has("rust-toolchain.toml", &format!("channel = \"{version}.")), "{version}");
-    assert!(has("lab/Cargo.toml", &format!("rust-version = \"{version}\"")), "{version}");
+    for folder in ["lab", "fuzz", "textbook", "course"] {
+        let line = format!("rust-version = \"{version}\"");
+        assert!(has(&format!("{folder}/Cargo.toml"), &line), "{folder} lacks {line}");
+    }
 }
 
 /// The files of the program without tests: each one's path below `src/`, and its code without comments and re-exports.
@@ -228,88 +218,51 @@ fn words(code: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn released_types_stay_at_the_boundary() {
-    let released = ["compat", "TeamType", "team_type", "MessageType", "Refusal", "News"];
+fn only_the_message_knows_how_it_holds_its_kind() {
     // `Message` and `RequestError` have a field of the type `MessageType`.
-    let homes = ["compat/", "lib.rs", "domain/message", "domain/request_error"];
+    let homes = ["domain/message", "domain/request_error"];
     let mut faults = BTreeSet::new();
     for (path, code) in program_code() {
         let is_by_release = |part: &str| part.starts_with("team") || part.starts_with("more");
         assert!(!path.split('/').any(is_by_release), "name {path} after its topic");
-        if !homes.iter().any(|home| path.starts_with(home)) {
-            // The last sentence of a help text.
-            let code = code.replace("More: docs/", "");
-            let found = words(&code).filter(|it| released.contains(it) || it.starts_with("More"));
-            faults.extend(found.map(|word| format!("{path}: {word}")));
-            let reads_type =
-                code.contains("msg.message_type") || code.contains("entry.message_type");
-            faults.extend(reads_type.then(|| format!("{path}: message_type")));
+        let reads_type = code.contains("msg.message_type") || code.contains("entry.message_type");
+        if (reads_type || words(&code).any(|word| word == "MessageType"))
+            && !homes.iter().any(|home| path.starts_with(home))
+        {
+            faults.insert(path);
         }
     }
     assert!(faults.is_empty(), "{faults:#?}");
 }
 
-/// The public items that `code` declares, as `name` or `Type::name`, and whether each is a type that cannot grow.
-fn public_items(code: &str) -> Vec<(String, bool)> {
-    let (mut owner, mut can_grow, mut items) = (String::new(), false, Vec::new());
-    for line in code.lines() {
-        if let Some(head) = line.strip_prefix("impl") {
-            let head = if head.starts_with('<') {
-                head.split_once("> ").map_or("", |it| it.1)
-            } else {
-                head
-            };
-            owner =
-                format!("{}::", words(head.split('<').next().unwrap()).last().unwrap_or_default());
-        }
-        if !line.starts_with(' ') && line.ends_with('}') {
-            owner.clear();
-        }
-        can_grow |= line.trim() == "#[non_exhaustive]";
-        let line = line.trim().replace("const fn", "fn");
-        let head: Vec<&str> = line.split([' ', '(', '<', ':', ';']).collect();
-        let is_type = head.iter().take(3).any(|word| ["struct", "enum"].contains(word));
-        if let [
-            "pub",
-            "struct" | "enum" | "fn" | "const" | "static" | "trait" | "type" | "mod",
-            name,
-            ..,
-        ] = head[..]
-        {
-            items.push((format!("{owner}{name}"), is_type && !can_grow));
-        }
-        can_grow &= !is_type;
-    }
-    items
-}
+/// How often `chat_state/` names a version of the rules before 0.9. No new feature needs that, so the number may only fall.
+const OLD_CONDITIONS: usize = 0;
 
 #[test]
-fn every_form_of_a_public_item_is_seen() {
-    let code = "#[non_exhaustive]\npub enum A {}\npub struct B(u8);\npub(crate) struct C;\n\
-                impl<'a> D<'a> {\n    pub const fn e() {\n    }\n}\npub fn f<T>() {}";
-    let items = [("A", false), ("B", true), ("D::e", false), ("f", false)];
-    assert_eq!(public_items(code), items.map(|(name, is_fixed)| (name.to_string(), is_fixed)));
-}
-
-#[test]
-fn the_public_items_grow_only_on_purpose() {
-    let guards = files(&root().join("tests/releases"));
-    let guards: String = guards.iter().map(|path| fs::read_to_string(path).unwrap()).collect();
-    let mut released: BTreeSet<String> = UNGUARDED.split(' ').map(String::from).collect();
-    for rest in guards.split("use roundtable::").skip(1) {
-        released.extend(words(rest.split(';').next().unwrap()).last().map(String::from));
+fn only_the_replay_asks_about_old_rules() {
+    let is_old = |word: &&str| matches!(word.as_bytes(), [b'V', b'0', b'_', b'2'..=b'8']);
+    let (mut in_state, mut faults) = (0, Vec::new());
+    for (path, code) in program_code() {
+        let lines = code.lines().filter(|line| !line.trim_start().starts_with("use "));
+        // Sites have a second switch, which they turn on when all of them have linked: see `sites/protocol.rs`.
+        let is_second_switch = |line: &str| {
+            path == "server/replicated_log/sites/protocol.rs"
+                || line.contains("sites.has_rules(V0_5)")
+        };
+        for line in lines {
+            let count = words(line).filter(is_old).count();
+            let names_release = (2..=8).any(|minor| line.contains(&format!("Release(0, {minor})")));
+            if path.starts_with("server/chat_state/") {
+                in_state += count;
+            } else if count > 0 && !is_second_switch(line)
+                || names_release && path != "domain/content/extras.rs"
+            {
+                faults.push(format!("{path}: {}", line.trim()));
+            }
+        }
     }
-    for rest in guards.split(" <roundtable::").skip(1) {
-        let Some((owner, member)) = rest.split_once(">::") else { continue };
-        let owner = words(owner.split('<').next().unwrap()).last().unwrap();
-        released.extend(words(member).next().map(|member| format!("{owner}::{member}")));
-    }
-    let items: Vec<_> = program_code().iter().flat_map(|(_, code)| public_items(code)).collect();
-    let new: BTreeSet<_> =
-        items.iter().map(|it| &it.0).filter(|it| !released.contains(*it)).collect();
-    assert_eq!(Vec::from_iter(new), NEW_PUBLIC_ITEMS, "make a new item pub(crate), or list it");
-    let fixed = items.iter().filter(|(_, is_fixed)| *is_fixed).count();
-    assert_eq!(fixed, FIXED_TYPES, "a new public type must be #[non_exhaustive]");
+    assert!(faults.is_empty(), "a server only serves under the rules of 0.9 or later: {faults:#?}");
+    assert_eq!(in_state, OLD_CONDITIONS);
 }
 
 #[test]

@@ -217,7 +217,8 @@ fn order(c: &mut Criterion) {
     let registration = Registration { since: BEGIN_MS, ..Registration::default() };
     for _ in 0..SESSIONS {
         seq += 1;
-        storage.apply(&entry(MessageType::ClientJoin, seq).with_content(&registration).into());
+        storage
+            .apply_entry(&entry(MessageType::ClientJoin, seq).with_content(&registration).into());
     }
     group.throughput(Throughput::Elements(1));
     group.bench_function("apply a CHAT of 256 sessions", |b| {
@@ -233,7 +234,7 @@ fn order(c: &mut Criterion) {
                 let chats: Vec<Entry> = chats.collect();
                 let began = Instant::now();
                 for chat in &chats {
-                    black_box(storage.apply(chat));
+                    black_box(storage.apply_entry(chat));
                 }
                 took += began.elapsed();
             }

@@ -26,7 +26,7 @@ use people::People;
 use roundtable::error::StartError;
 use roundtable::network::interfaces::outward_ip;
 use roundtable::network::wake_listener;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 pub mod control;
 mod http;
@@ -58,16 +58,8 @@ pub struct Addresses {
 }
 
 /// Runs the cluster and its pages until `stop` is disconnected. Calls `ready` once everything runs.
+/// With `vote_listen`, it also serves the voting page there.
 pub fn run(
-    settings: &ClassroomSettings,
-    stop: &Receiver<()>,
-    ready: impl FnOnce(&Addresses),
-) -> Result<(), StartError> {
-    run_with_class(settings, None, stop, ready)
-}
-
-/// Like [`run`], and also serves the voting page at `vote_listen`.
-pub(crate) fn run_with_class(
     settings: &ClassroomSettings,
     vote_listen: Option<SocketAddr>,
     stop: &Receiver<()>,

@@ -21,7 +21,7 @@ use crossbeam_channel::Receiver;
 use crate::local_cluster::{ClusterSettings, LocalCluster, ServerProcess};
 use roundtable::cli::render::Style;
 use roundtable::error::StartError;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 mod diagram;
 mod screen;

@@ -20,11 +20,11 @@ use crossbeam_channel::Receiver;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use roundtable::client::{AskError, ask_accounts, query_status};
+use roundtable::client::{Operator, QueryError, fetch_status};
 use roundtable::config::key_file::{create_key, given_key};
 use roundtable::domain::Key;
 use roundtable::domain::checked::NUMBER_MAX;
-use roundtable::domain::content::{AccountContent, Status};
+use roundtable::domain::content::{AccountContent, ClusterStatus};
 use roundtable::error::StartError;
 use roundtable::network::tls::ClientTls;
 
@@ -158,7 +158,7 @@ impl ServerProcess {
             self.tls.clone(),
             Instant::now() + Duration::from_secs(240),
         );
-        let applied = move || Some(query_status(&address, "", tls.as_ref()).ok()?.storage?.applied);
+        let applied = move || Some(fetch_status(&address, "", tls.as_ref()).ok()?.storage?.applied);
         std::thread::spawn(move || {
             while applied() < Some(index) && Instant::now() < end {
                 std::thread::sleep(Duration::from_millis(500));
@@ -177,13 +177,13 @@ impl ServerProcess {
     }
 
     /// Its STATUS; `None` if it does not answer.
-    pub fn status(&self) -> Option<Status> {
-        query_status(&self.address().to_string(), "", self.tls.as_ref()).ok()
+    pub fn status(&self) -> Option<ClusterStatus> {
+        fetch_status(&self.address().to_string(), "", self.tls.as_ref()).ok()
     }
 
     /// Sends it an operator's request about accounts.
-    pub fn ask_accounts(&self, request: &AccountContent) -> Result<AccountContent, AskError> {
-        ask_accounts(&self.address().to_string(), request, self.tls.as_ref())
+    pub fn ask_accounts(&self, request: &AccountContent) -> Result<AccountContent, QueryError> {
+        Operator::default().accounts(&self.address().to_string(), request, self.tls.as_ref())
     }
 }
 

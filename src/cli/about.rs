@@ -31,7 +31,6 @@ pub(crate) enum AboutCommand {
 
 fn for_completions() -> clap::Command {
     let program = definition().mut_subcommand("user", super::args::user::with_role_names);
-    #[cfg(feature = "replicated-log")]
     let program = program.mut_subcommand("settings", super::settings::with_names);
     program
 }

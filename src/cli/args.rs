@@ -2,14 +2,11 @@
 
 use std::ffi::OsStr;
 
-use clap::error::ErrorKind;
 use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches, Parser, ValueEnum};
 
 use super::consequences::Consent;
-pub use crate::compat::commands::{Cli, CommandLine, More, Subcommand};
-pub use crate::compat::options::{ClientArgs, UserArgs, UserCommand};
+use crate::config::ServerSettings;
 use crate::config::given::Given;
-use crate::config::{ServerSettings, old};
 
 pub(crate) mod client;
 mod cluster;
@@ -20,28 +17,24 @@ pub(crate) mod offline;
 pub(crate) mod user;
 
 pub(crate) use client::ClientOptions;
-pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
-pub use connect::ConnectArgs;
-pub use offline::{BackupArgs, KeyCommand, VerifyArgs};
+pub use cluster::Check;
+pub(crate) use cluster::{ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
+pub(crate) use connect::ConnectArgs;
+pub(crate) use offline::{BackupArgs, KeyCommand, VerifyArgs};
 pub(crate) use user::{AccountCommand, AddOptions, UserOptions};
 
 /// What the program can do.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "roundtable", version, about, after_help = examples::EXAMPLES)]
 #[command(subcommand_required = true, arg_required_else_help = true)]
-#[command(mut_subcommands = old::add_options)]
 pub(crate) enum Command {
     /// Set up a new chat on this machine, and print the invitation link for its first admin
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Init(Box<super::setup::InitArgs>),
     /// Add this machine to a chat, and wait until it votes
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Join(Box<super::setup::JoinArgs>),
     /// Run init or join if needed, and then run the server in the foreground, as in a container
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Run(Box<super::setup::RunArgs>),
     /// Bring the chat back on this machine after most others are lost
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     #[command(after_help = super::setup::RECOVER_EXAMPLES)]
     Recover(super::setup::RecoverArgs),
     /// Run one server of a cluster
@@ -79,7 +72,6 @@ pub(crate) enum Command {
         consent: Consent,
     },
     /// Show the chat's settings, or change them for all servers
-    #[cfg(feature = "replicated-log")]
     Settings(super::settings::SettingsArgs),
     /// Manage accounts and their tokens
     #[command(after_help = examples::USER_EXAMPLES)]
@@ -87,10 +79,8 @@ pub(crate) enum Command {
     /// Require or reset the second factor (2FA) of an account
     Factor(super::factor::FactorOptions),
     /// Link clusters in several regions into one chat
-    #[cfg(feature = "sites")]
     Site(super::site::SiteArgs),
     /// Move rooms to another site
-    #[cfg(feature = "sites")]
     Room(super::site::moves::RoomArgs),
     /// Show who has changed accounts, rights and members, and when
     Audit(super::audit::AuditArgs),
@@ -100,21 +90,17 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Upgrade(super::upgrade::UpgradeCommand),
     /// Print the command that connects a terminal client, or with --server one that adds a machine
-    #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]
     Invite(super::invite::InviteArgs),
     /// List the automatic backups, make one now, or try a restore
-    #[cfg(feature = "replicated-log")]
     #[command(subcommand)]
     Backups(super::backups::BackupsCommand),
     /// Get and renew public TLS certificates automatically (ACME), and list them
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     Certificates(super::certificates::CertificatesArgs),
     /// Copy the data folder of a server while it runs
     #[command(after_help = examples::BACKUP_EXAMPLES)]
     Backup(BackupArgs),
     /// Make a new data folder from a backup, as the cluster was at some time
-    #[cfg(feature = "replicated-log")]
     #[command(after_help = super::restore::RESTORE_EXAMPLES)]
     Restore {
         #[command(flatten)]
@@ -123,7 +109,6 @@ pub(crate) enum Command {
         source: offline::SourceOptions,
     },
     /// Write an archive of the chat, or print all data of one account as JSON lines
-    #[cfg(feature = "replicated-log")]
     Export(super::restore::ExportOptions),
     /// Check a data folder or a backup for damage and tampering
     ///
@@ -143,7 +128,6 @@ pub(crate) enum Command {
         #[command(subcommand)]
         what: KeyCommand,
     },
-    #[cfg(feature = "import")]
     Import(super::import::ImportArgs),
     #[command(flatten)]
     About(super::about::AboutCommand),
@@ -156,21 +140,14 @@ impl Command {
         while let Some((_, below)) = given.subcommand() {
             given = below;
         }
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         super::setup::defaults::note_dir_flag(given);
         let typed =
             |id| given.get_raw(id).into_iter().flatten().map(OsStr::to_string_lossy).collect();
         let mut command = Self::from_arg_matches(matches)?;
         match &mut command {
-            #[cfg(all(feature = "replicated-log", feature = "tls"))]
             Self::Init(it) => it.given = Given::of(given),
-            #[cfg(all(feature = "replicated-log", feature = "tls"))]
             Self::Run(args) => args.note_given(given),
-            Self::Server(it) => {
-                it.given = Given::of(given);
-                let refuse = |problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem);
-                old::check(given).map_err(refuse)?.iter().for_each(|it| super::warn(it));
-            }
+            Self::Server(it) => it.given = Given::of(given),
             Self::Client(it) => {
                 (it.typed_name, it.typed_room) = (typed("name"), typed("room"));
                 it.room_source = given.value_source("room");
@@ -185,7 +162,6 @@ impl Command {
                     it.typed = typed("name");
                 }
             }
-            #[cfg(feature = "replicated-log")]
             Self::Export(it) => it.typed = typed("name"),
             Self::Factor(it) => it.typed = typed("name"),
             _ => {}
@@ -194,7 +170,7 @@ impl Command {
     }
 }
 
-/// Gives `--yes` and `--dry-run` to `remove` and `move` below `member` and `user`. Their types are also those of released programs and of the chat.
+/// Gives `--yes` and `--dry-run` to `remove` and `move` below `member` and `user`. The terminal client shares their types, and has neither flag.
 fn with_consent(command: clap::Command) -> clap::Command {
     if ["remove", "move"].contains(&command.get_name()) {
         Consent::augment_args(command)
@@ -206,7 +182,6 @@ fn with_consent(command: clap::Command) -> clap::Command {
 /// All commands and options of the program, for a manual or for completion in a shell.
 pub fn definition() -> clap::Command {
     let program = Command::command();
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     let program = super::setup::defaults::with_dir_flag(program);
     layout::arrange(program)
 }

@@ -41,7 +41,7 @@ pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
                 say!("http://{address}/certificate  {fingerprint}");
                 fingerprints.insert(fingerprint);
             }
-            Ok(None) => note!("{address} has a public certificate, or a version before 0.3"),
+            Ok(None) => note!("{address} has a public certificate"),
             Err(error) => note!("{address} does not answer: {}", visible(&error.to_string())),
         }
     }

@@ -5,21 +5,12 @@ use super::args::offline::SourceOptions;
 use super::args::{BackupArgs, VerifyArgs};
 use super::output::say;
 use super::render::local;
-#[cfg(feature = "replicated-log")]
 use super::source::Source;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
-#[cfg(feature = "replicated-log")]
 use crate::server::replicated_log::offline::{self, Replay, Restorable};
-#[cfg(feature = "replicated-log")]
 use crate::storage::uploads::Uploads;
 use crate::storage::{Verified, back_up, verify};
-
-/// Without the replicated log there is nothing to check besides the lines.
-#[cfg(not(feature = "replicated-log"))]
-type Replay = ();
-#[cfg(not(feature = "replicated-log"))]
-type Restorable = ();
 
 pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
     if let Some(word @ ("list" | "try" | "take-over")) = args.from.to_str()
@@ -33,7 +24,6 @@ pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
         back_up::<Restorable>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
     say!("{} has {} verified records", args.to.display(), backup.records);
     say_last(&backup);
-    #[cfg(feature = "replicated-log")]
     if Uploads::in_folder(&args.from).is_cache() {
         super::warn(
             "files that are only in the bucket are not in this copy; --backup-to includes them",
@@ -50,18 +40,13 @@ pub(super) fn run_verify(
     options: &SourceOptions,
 ) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    #[cfg(feature = "replicated-log")]
     let source = Source::open(&args.folder, options, key.as_ref(), (None, None))?;
-    #[cfg(feature = "replicated-log")]
     let folder = {
         source.generation().inspect(|it| say!("checking {it}"));
         source.folder()
     };
-    #[cfg(not(feature = "replicated-log"))]
-    let folder = &args.folder;
     let (verified, _) = verify::<Replay>(folder, key.as_ref())?;
     crate::storage::check_file_names(folder)?;
-    #[cfg(feature = "replicated-log")]
     if verified.cluster_id.is_some() || args.head.is_some() {
         check_state(args, &source, key.as_ref())?;
     }
@@ -79,7 +64,6 @@ pub(super) fn run_verify(
 }
 
 /// Checks the hash chain of the folder, and prints its head. Then checks the files of its messages.
-#[cfg(feature = "replicated-log")]
 fn check_state(
     args: &VerifyArgs,
     source: &Source,

@@ -77,7 +77,7 @@ pub(crate) enum BackupsCommand {
     },
     /// After a restore: declare the original chat gone for good. This chat takes over its clients, bucket and certificates, and later deletes its backups
     TakeOver {
-        /// The id of the chat that is gone, as `roundtable explain` names it. The bucket of a chat of version 0.4 needs none
+        /// The id of the chat that is gone, as `roundtable explain` names it
         chat: Option<ClusterId>,
         #[command(flatten)]
         consent: Consent,
@@ -131,7 +131,6 @@ fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartE
 }
 
 /// Takes over what the chat `original` has owned, if there is anything.
-#[cfg(feature = "tls")]
 pub(super) fn take_over_all(original: ClusterId, connect: &ConnectArgs) -> Result<(), StartError> {
     let intent = crate::domain::content::plan::Intent::TakeOver { from: Some(original) };
     if super::consequences::fetch_plan(&intent, &Servers::find(connect)?)?.obstacle.is_some() {
@@ -150,7 +149,6 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
     let is_take_over = matches!(task, Task::TakeOver { .. });
     let (mut is_done, mut failed, mut skipped) = (false, Vec::new(), Vec::new());
     if let Task::TakeOver { from: Some(from) } = task {
-        #[cfg(feature = "tls")]
         {
             is_done = super::certificates::take_over(&servers, from)?;
         }
@@ -201,7 +199,6 @@ fn resume_settings(
 }
 
 /// Lets the cluster of `servers` begin a backup, and does not wait for it. Returns whether one has begun.
-#[cfg(feature = "sites")]
 pub(super) fn begin_backup(servers: &Servers) -> bool {
     let order =
         Order { id: fastrand::Rng::new().u32(..), task: Task::BackUp { accepts_loss: false } };
@@ -210,11 +207,7 @@ pub(super) fn begin_backup(servers: &Servers) -> bool {
     let answered = answers.iter().filter(|answer| answer.status.is_ok());
     let begun = answered
         .filter_map(|answer| ask::<Ordered>(&answer.address, &question, servers.tls.as_ref()).ok());
-    begun
-        .filter_map(Ordered::into_progress)
-        .filter(|progress| *progress == Progress::Working)
-        .count()
-        > 0
+    begun.map(Ordered::into_progress).filter(|progress| *progress == Progress::Working).count() > 0
 }
 
 /// Gives `task` to all `servers` at once, and returns how it has ended on each.
@@ -227,8 +220,7 @@ pub(super) fn order(servers: &Servers, task: Task) -> Vec<Progress> {
         for ((progress, heard), address) in each.filter(|it| it.0.0 == Progress::Working) {
             *progress =
                 match ask(address, &question, servers.tls.as_ref()).map(Ordered::into_progress) {
-                    Ok(Some(progress)) => progress,
-                    Ok(None) => Progress::Skipped("it needs version 0.5 for this".into()),
+                    Ok(progress) => progress,
                     Err(QueryError::Refused(it)) if !it.retryable => Progress::Failed(it.reason),
                     Err(_) if heard.elapsed() < SILENCE_MAX => continue,
                     Err(error) => Progress::Failed(format!("it no longer answers: {error}")),

@@ -1,6 +1,6 @@
 //! The commands of the terminal client: their help, and how their arguments are parsed.
 
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 
 use crate::client::Change;
 use crate::domain::content::{AccessChange, Away, Kick, Mode, ModeChange, Rename, TopicChange};
@@ -18,12 +18,14 @@ pub enum Since {
 
 impl Since {
     /// The start time as seen from `now`, in milliseconds since 1970.
-    pub fn at(self, now: &Zoned) -> u64 {
-        let ms = |time: &Zoned| u64::try_from(time.timestamp().as_millisecond()).unwrap_or(0);
+    pub fn at(self, now: &ZonedDateTime) -> u64 {
+        let ms =
+            |time: &ZonedDateTime| u64::try_from(time.timestamp().as_millisecond()).unwrap_or(0);
         match self {
             Self::Ago(ago) => ms(now).saturating_sub(ago),
             Self::Clock(hour, minute) => {
-                let then = now.date().at(hour, minute, 0, 0).to_zoned(now.time_zone().clone());
+                let then =
+                    now.date().at(hour, minute, 0, 0).to_zoned_datetime(now.time_zone().clone());
                 let then = then.unwrap_or_else(|_| now.clone());
                 let yesterday = then.checked_sub(1.day()).unwrap_or_else(|_| then.clone());
                 ms(if then > *now { &yesterday } else { &then })
@@ -145,7 +147,7 @@ const WITH_LOG: [&str; 40] = [
 ];
 
 /// The text of `/help` in a cluster of `design`.
-pub fn help(design: &str) -> String {
+pub(crate) fn help(design: &str) -> String {
     let lines = HELP.lines().filter(|line| {
         design != "ring" || !WITH_LOG.iter().any(|command| line.starts_with(command))
     });
@@ -179,7 +181,7 @@ pub(super) fn numbered(words: &str) -> (Option<u64>, &str) {
 }
 
 /// Splits words that begin with the name of a user.
-pub fn user_and_rest(words: &str) -> Result<(Name, &str), String> {
+pub(crate) fn user_and_rest(words: &str) -> Result<(Name, &str), String> {
     let (name, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
     let user = new_user(name).map_err(|fault| format!("the user name {fault}"))?;
     Ok((user, rest.trim()))
@@ -207,7 +209,7 @@ pub fn change(word: &str, argument: &str) -> Result<Change, String> {
 }
 
 /// Parses the argument of `/access`.
-pub fn access_change(text: &str) -> Option<AccessChange> {
+pub(crate) fn access_change(text: &str) -> Option<AccessChange> {
     let text = keyword(text);
     Some(match text.split_once(char::is_whitespace) {
         Some(("invite", name)) => AccessChange::Invite(new_user(name).ok()?),
@@ -260,7 +262,7 @@ mod tests {
 
     #[test]
     fn a_time_is_the_last_one_that_fits() {
-        let noon: Zoned = "2026-03-29T12:00+01:00[+01:00]".parse().unwrap();
+        let noon: ZonedDateTime = "2026-03-29T12:00+01:00[+01:00]".parse().unwrap();
         let ms = |time: &str| Since::Ago(0).at(&time.parse().unwrap());
         let at = |text: &str| Since::parse(text).unwrap().at(&noon);
         assert_eq!(at("10:30"), ms("2026-03-29T10:30+01:00[+01:00]"));

@@ -29,7 +29,6 @@ pub(super) fn is_used() -> bool {
 }
 
 /// Warns if Compose does not publish the `advertised` port. The operator may forward that port.
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(super) fn warn_if_unpublished(advertised: u16) {
     let published = ["PUBLIC_PORT", "PRIVATE_PORT"]
         .map(|name| std::env::var(name).ok()?.rsplit(':').next()?.parse::<u16>().ok());
@@ -94,7 +93,7 @@ fn without_flags(advice: &str) -> String {
     text.replace("repeat this command", "repeat docker compose up")
 }
 
-#[cfg(all(test, feature = "replicated-log", feature = "tls"))]
+#[cfg(test)]
 mod tests {
     use super::*;
 

@@ -21,7 +21,7 @@ use crate::config;
 use crate::domain::ClusterName;
 use crate::domain::content::mail::Email;
 use crate::domain::content::{ClusterStatus, Release};
-use crate::domain::input::name::{is_converted, readable, spelling};
+use crate::domain::input::name::{is_converted, readable};
 use crate::error::StartError;
 use crate::network::UDPHandler;
 use crate::system::threads::Threads;
@@ -45,7 +45,6 @@ pub(super) fn installed(args: &ConnectArgs) -> Option<ConnectArgs> {
 }
 
 /// The key that was given, or else that of the installation which the command uses.
-#[cfg(feature = "tls")]
 pub(super) fn operator_key(args: &ConnectArgs) -> Result<Option<crate::domain::Key>, StartError> {
     match args.key()? {
         None if Servers::locate(args).is_ok() => installed(args).as_ref().unwrap_or(args).key(),
@@ -95,7 +94,6 @@ impl Servers {
     /// The servers from `--connect`, or else those of the named installation, of discovery, or of another installation.
     /// With a key, they must prove that they have it, too.
     pub(super) fn locate(args: &ConnectArgs) -> Result<Self, StartError> {
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         if installed(args).is_none()
             && let Some(completed) = super::setup::with_named_installation(args)?
         {
@@ -124,7 +122,6 @@ impl Servers {
                 "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT",
                 args.cluster.as_str()
             );
-            #[cfg(all(feature = "replicated-log", feature = "tls"))]
             let problem = match super::setup::with_installation(args) {
                 Ok(completed) => {
                     *INSTALLED.lock() = Some((args.clone(), completed.clone()));
@@ -134,7 +131,6 @@ impl Servers {
             };
             return Err(StartError::Other(problem));
         }
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         super::setup::warn_if_passed_over(&addresses);
         Ok(Self { addresses, tls })
     }
@@ -179,9 +175,7 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
         }
         let old = given.map_or_else(|| password::asked(&args.name), Ok)?;
         let new = Some(Password::new(password::chosen(&args.name, None)?));
-        drop(connected(Some(old), new.clone())?);
-        // An older server ignores the new password. Then this login fails.
-        return connected(new, None).inspect(|_| say!("* your password is changed"));
+        return connected(Some(old), new).inspect(|_| say!("* your password is changed"));
     }
     let typed = args.typed_name.trim();
     let shown_name = if is_converted(typed, &args.name) { typed } else { &args.name };
@@ -228,7 +222,7 @@ fn connected(
     };
     let Servers { addresses, tls } = servers;
     let settings = ClientSettings {
-        username: by_address.unwrap_or_else(|| spelling(&args.typed_name, &args.name).into()),
+        username: by_address.unwrap_or_else(|| args.name.to_string()),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
         password: password.clone(),
@@ -236,11 +230,10 @@ fn connected(
         tls,
         insecure: args.insecure,
     };
-    let client = ChatClient::open(settings, args.outbox.as_deref(), None)?;
+    let client = ChatClient::open(settings, args.outbox.as_deref())?;
     if is_terminal {
         client.subscribe(&NOTICES);
     }
-    client.spell_next_join(spelling(&args.typed_room, &args.room));
     match (client.start_any(&addresses), with_proposed_name(args)) {
         (Err(_), Some(args)) if client.had_wrong_password() => {
             drop(client);

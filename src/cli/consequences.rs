@@ -7,7 +7,7 @@
 //!
 //! Promise: a plan changes nothing, and a command whose plan has no loss asks nothing. A missing terminal is no consent.
 //! Leaves out: what changes between the plan and the command. The servers enforce a veto, but take the request itself as the
-//! consent to a loss, because released commands send the same request with and without `--yes`.
+//! consent to a loss, because a command sends the same request with and without `--yes`.
 
 use std::io::{self, IsTerminal as _};
 
@@ -52,7 +52,7 @@ impl Consent {
 
 /// Asks `servers` for the plan of `intent`, and fails if it has a veto.
 ///
-/// The command computes a plan only in place of a server that cannot: one of an earlier version, or one that does not reach another site.
+/// The command computes a plan only in place of a server that does not answer, or does not reach another site.
 pub(super) fn fetch_plan(intent: &Intent, servers: &Servers) -> Result<Plan, StartError> {
     let request = PlanRequest { intent: intent.clone() };
     let question = Message::of(Kind::Status, "").with_id("plan").with_content(&request);

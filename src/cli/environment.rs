@@ -4,10 +4,13 @@ use std::ffi::OsString;
 
 use clap::Command;
 
-use super::{compose, password};
+use super::{args, compose, password};
 use crate::config::key_file::KEY_VARIABLE;
+use crate::error::StartError;
 
 const PREFIX: &str = "ROUNDTABLE_";
+/// Up to version 0.9, the value `required` meant `--guests no`.
+const AUTH: &str = "ROUNDTABLE_AUTH";
 
 /// Variables that are no options: secrets, and those of the project's tests and deployment files.
 const OTHERS: [&str; 10] = [
@@ -37,6 +40,18 @@ pub(super) fn with_variables(command: Command) -> Command {
             None => arg,
         }
     })
+}
+
+/// Stops the start of a server whose environment has [`AUTH`]. Ignoring that variable would open the chat to guests.
+pub(super) fn must_have_no_auth(command: &args::Command) -> Result<(), StartError> {
+    use args::Command::{Init, Join, Recover, Run, Server};
+    let starts_server = matches!(command, Init(_) | Join(_) | Recover(_) | Run(_) | Server(_));
+    if starts_server && std::env::var_os(AUTH).is_some() {
+        return Err(StartError::Usage(format!(
+            "{AUTH} is no setting; remove it, and set ROUNDTABLE_GUESTS=no (--guests no) if only accounts may chat"
+        )));
+    }
+    Ok(())
 }
 
 /// A warning for each of the `variables` that looks like ours, but that no subcommand of `command` reads. Values may be secret, and are
@@ -104,7 +119,7 @@ mod tests {
 
     #[test]
     fn variables_of_any_command_and_of_kubernetes_get_none() {
-        let variables = "PATH=/bin ROUNDTABLE_GUESTS=no ROUNDTABLE_AUTH=required ROUNDTABLE_NAME=ann ROUNDTABLE_KEY=k
+        let variables = "PATH=/bin ROUNDTABLE_GUESTS=no ROUNDTABLE_NAME=ann ROUNDTABLE_KEY=k
             ROUNDTABLE_INSECURE=1 ROUNDTABLE_PASSWORD=p ROUNDTABLE_IMAGE=i ROUNDTABLE_SERVICE_HOST=10.0.0.1
             ROUNDTABLE_CLIENTS_SERVICE_PORT_ROUNDTABLE=7001 ROUNDTABLE_CLIENTS_PORT=tcp://10.0.0.1:7001
             ROUNDTABLE_PORT=tcp://10.0.0.1:7001 ROUNDTABLE_CLIENTS_PORT_7001_TCP_PROTO=tcp";

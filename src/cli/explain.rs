@@ -23,11 +23,6 @@ use crate::network::tls::inspection::inspect;
 
 mod chat_address;
 
-/// Asks the servers and prints the findings. Fails when no server answers.
-pub fn run(args: &ExplainArgs) -> Result<Outcome, StartError> {
-    report(args, false)
-}
-
 /// [`run`]. With `checks` it also fails when an operator should act.
 pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
@@ -37,13 +32,11 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let said = answers.iter().filter_map(|it| Some((&*it.address, it.status.as_ref().ok()?)));
     let mut findings = diagnose(&answers);
     let said: Vec<_> = said.collect();
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     if said.is_empty()
         && let Some(remedy) = super::setup::remedy_for_stopped(&addresses)
     {
         findings[0].remedy = Some(remedy);
     }
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     if findings[0].is_not_founded()
         && said.len() == 1
         && super::setup::has_lost_only_folder(&addresses)
@@ -164,7 +157,7 @@ pub(super) fn servers_of_chat(
 }
 
 /// The output of `/why`: the state of the client, then the state of the cluster.
-pub fn why(client: &ChatClient, style: Style) -> String {
+pub(crate) fn why(client: &ChatClient, style: Style) -> String {
     let waiting = client.unacknowledged().len() as u64;
     let waiting = match waiting {
         0 => "all your messages are acknowledged".into(),
@@ -184,7 +177,7 @@ pub fn why(client: &ChatClient, style: Style) -> String {
 }
 
 /// The findings as text: one line each, with its remedy below.
-pub fn text_of(findings: &[Finding], style: Style) -> String {
+pub(crate) fn text_of(findings: &[Finding], style: Style) -> String {
     let mut text = String::new();
     for (place, finding) in findings.iter().enumerate() {
         let (mark, colour) = match finding.weight {

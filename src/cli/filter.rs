@@ -22,7 +22,6 @@ use super::output::json_line;
 use super::render::{counted, delivery_line, event_line};
 use super::{Outcome, interrupted};
 use crate::client::{ChatClient, ClientEvent, Delivery, SendError};
-pub use crate::compat::options::run_filter as run;
 use crate::domain::visible::visible;
 use crate::error::StartError;
 use crate::system::text::Utf8;
@@ -174,7 +173,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
             let deadline = self.deadline();
             let too_late = deadline.map_or_else(never, at);
             select! {
-                recv(self.client.reports()) -> event => {
+                recv(self.client.events()) -> event => {
                     let Ok(event) = event else { return Ok(Outcome::Failed) };
                     if self.take_in_all(event)? {
                         self.name_unacknowledged();
@@ -254,7 +253,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
     /// Handles `event` and all queued ones, then flushes the output. Returns whether the session is over.
     fn take_in_all(&mut self, event: ClientEvent) -> io::Result<bool> {
         let mut over = false;
-        for event in std::iter::once(event).chain(self.client.reports().try_iter()) {
+        for event in std::iter::once(event).chain(self.client.events().try_iter()) {
             over |= matches!(event, ClientEvent::Ended { .. });
             self.take_in(event)?;
         }

@@ -37,7 +37,7 @@ Running it again creates no duplicates.";
 #[derive(Clone, Debug, Parser)]
 #[command(name = "import", after_help = EXAMPLES)]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
-pub struct ImportArgs {
+pub(crate) struct ImportArgs {
     /// Where the export comes from
     format: Source,
     /// The export: a zip file, or for Mattermost also its JSON lines

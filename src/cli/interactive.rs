@@ -6,7 +6,6 @@
 //! ```
 
 mod bots;
-#[cfg(feature = "web")]
 mod files;
 mod later;
 pub(crate) mod marks;
@@ -21,7 +20,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crossbeam_channel::{never, select, tick};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use parking_lot::{Condvar, Mutex};
 use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 use signal_hook::consts::{SIGHUP, SIGTERM};
@@ -41,10 +40,8 @@ use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
 use crate::client::{ChatClient, ClientEvent, Delivery, Question};
-pub use crate::compat::options::run_interactive as run;
 use crate::domain::content::{AccessChange, AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
-use crate::domain::input::name;
 use crate::domain::visible::visible_lines;
 use crate::domain::{ChatText, Kind};
 use crate::error::StartError;
@@ -133,7 +130,7 @@ fn leave_on_signal(client: &Arc<ChatClient>, threads: &Threads) -> Result<(), St
 
 /// The chat's time, in the user's time zone. This machine's clock counts only if no server has given the time.
 #[expect(clippy::disallowed_methods, reason = "the user means a time of the clock")]
-fn now(client: &ChatClient) -> Zoned {
+fn now(client: &ChatClient) -> ZonedDateTime {
     let own = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let own_ms = u64::try_from(own.as_millis()).unwrap_or(u64::MAX);
     local(client.chat_time_ms(std::time::Instant::now()).unwrap_or(own_ms))
@@ -228,7 +225,6 @@ impl TerminalClient {
             ("join", "") => return Err("no room given; use /join ROOM".into()),
             ("join", _) => {
                 let room = room()?;
-                self.client.spell_next_join(name::spelling(argument, &room));
                 self.enter(&room, None);
             }
             ("leave", _) => {
@@ -389,11 +385,11 @@ impl TerminalClient {
         let mut panics = self.client.panics().clone();
         loop {
             select! {
-                recv(self.client.reports()) -> event => {
+                recv(self.client.events()) -> event => {
                     let Ok(event) = event else { return };
                     let mut text = self.lines_of(&event);
                     // Print all waiting events at once, so that the prompt is redrawn only once.
-                    while let Ok(event) = self.client.reports().try_recv() {
+                    while let Ok(event) = self.client.events().try_recv() {
                         text.push_str(&self.lines_of(&event));
                     }
                     self.changed.notify_all();

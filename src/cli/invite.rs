@@ -17,12 +17,11 @@ use crate::server::Design;
 
 /// The options of `roundtable invite`.
 #[derive(clap::Args, Clone, Debug)]
-pub struct InviteArgs {
+pub(crate) struct InviteArgs {
     /// Print the secret password that all users of the design ring share, with --guests no
     #[arg(long)]
     password: bool,
     /// Print where people download the certificate authority for their browsers, and its fingerprint
-    #[cfg(feature = "web")]
     #[arg(long, conflicts_with = "password")]
     authority: bool,
     /// Print the command with which one more machine becomes a server; it works once
@@ -49,7 +48,6 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
         say!("{}", key.shared_password());
         return Ok(Outcome::Done);
     }
-    #[cfg(feature = "web")]
     if invite.authority {
         return super::authority::run(&Servers::find(args)?);
     }
@@ -58,9 +56,7 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let status = Servers::find(args)?.ask(|address, tls| fetch_status(address, "", tls))?;
     let servers: Vec<&str> = status.addresses().map(|address| &**address).collect();
     say!("{}", visible(&invitation(&servers, fingerprint)));
-    if let Some(own) =
-        status.servers.iter().find(|it| it.id == status.node && cfg!(feature = "web"))
-    {
+    if let Some(own) = status.servers.iter().find(|it| it.id == status.node) {
         let own = super::page_link::page_of(&own.address, true);
         note!("In a browser: {}", visible(status.operation.chat_url.as_ref().unwrap_or(&own)));
     }

@@ -11,7 +11,7 @@ pub mod render;
 
 pub mod status;
 
-pub mod explain;
+pub(crate) mod explain;
 
 pub mod output;
 
@@ -26,18 +26,14 @@ pub mod filter;
 
 pub mod command;
 
-pub mod interactive;
+pub(crate) mod interactive;
 
 mod about;
-#[cfg(feature = "import")]
 pub(crate) mod archive;
 mod audit;
-#[cfg(all(feature = "tls", feature = "web"))]
 mod authority;
 mod backup;
-#[cfg(feature = "replicated-log")]
 mod backups;
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) mod certificates;
 mod compose;
 mod confirm_time;
@@ -46,29 +42,20 @@ pub(crate) mod consequences;
 mod editor;
 mod environment;
 mod factor;
-#[cfg(feature = "import")]
-pub mod import;
-#[cfg(feature = "tls")]
+pub(crate) mod import;
 pub(crate) mod invite;
-#[cfg(feature = "tls")]
 pub(crate) mod join_token;
-mod laboratory;
 pub(crate) mod markdown;
 mod names;
 mod page_link;
 mod password;
-#[cfg(feature = "replicated-log")]
 pub mod restore;
 mod results;
 mod server;
-#[cfg(feature = "replicated-log")]
 mod settings;
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 mod setup;
-#[cfg(feature = "sites")]
 mod site;
 mod slips;
-#[cfg(feature = "replicated-log")]
 mod source;
 mod top;
 pub(crate) mod typed_line;
@@ -85,7 +72,6 @@ use crossbeam_channel::{Receiver, bounded};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
-pub use crate::compat::commands::{dispatch, dispatch_with, run};
 use crate::config::key_file::given_key;
 use crate::config::{self, key_file};
 use crate::domain::content::resolve::Prefer;
@@ -111,9 +97,6 @@ pub enum Outcome {
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let words: Vec<OsString> = words.into_iter().collect();
-    if let Err(error) = laboratory::pass_on(&words) {
-        return ExitCode::from(failure(&error) as u8);
-    }
     if let Some(meant) = slips::meant_by(&words) {
         note!("roundtable: did you mean: {}\n", visible_lines(&meant));
     }
@@ -121,7 +104,7 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
 }
 
 /// [Parses](parse) `words`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
-pub(crate) fn run_parsed<C>(
+pub fn run_parsed<C>(
     words: impl IntoIterator<Item = OsString>,
     command: clap::Command,
     read: fn(&ArgMatches) -> Result<C, clap::Error>,
@@ -132,7 +115,6 @@ pub(crate) fn run_parsed<C>(
         warn(&warning);
     }
     let words: Vec<OsString> = words.into_iter().collect();
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     let command = setup::defaults::without_overridden_variables(command, &words);
     let outcome = match parse(words, command, read) {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| failure(&error)),
@@ -238,7 +220,7 @@ fn explain_usage(error: &clap::Error) -> Outcome {
 
 /// Runs `command`, if the operator accepts its consequences.
 pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
+    environment::must_have_no_auth(&command)?;
     let command = setup::defaults::completed(command)?;
     match consequences::table::row_of(&command)? {
         Some((plan, consent, servers)) => plan.carry_out(consent, &servers, || perform(command)),
@@ -260,36 +242,23 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::Audit(args) => audit::run(&args),
         Command::ConfirmTime(args) => confirm_time::run(&args),
         Command::Upgrade(command) => upgrade::run(&command),
-        #[cfg(feature = "sites")]
         Command::Site(args) => site::run(&args),
-        #[cfg(feature = "sites")]
         Command::Room(args) => site::moves::run_room(&args),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Init(args) => setup::init(&args),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Join(args) => setup::join(&args),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Run(args) => setup::run(*args),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Recover(args) => setup::recover(&args),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Certificates(args) => certificates::run(&args),
-        #[cfg(feature = "replicated-log")]
         Command::Settings(args) => settings::run(&args),
         Command::Top(args) => top::run(&args),
         Command::Member { what, args, .. } => member::run(what, &args),
         Command::User(args) => user::manage(args),
-        #[cfg(feature = "tls")]
         Command::Invite(args) => invite::run(&args),
         Command::Factor(options) => factor::run(options),
         Command::Backup(args) => backup::run(&args),
-        #[cfg(feature = "replicated-log")]
         Command::Backups(command) => backups::run(command),
-        #[cfg(feature = "replicated-log")]
         Command::Restore { args, source } => restore::run(&args, &source),
-        #[cfg(feature = "replicated-log")]
         Command::Export(args) => restore::run_export(&args),
-        #[cfg(feature = "import")]
         Command::Import(args) => import::run(&args),
         Command::Verify { args, source } => backup::run_verify(&args, &source),
         Command::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),

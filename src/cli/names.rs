@@ -1,4 +1,4 @@
-//! Asks the servers which room or person a name on the command line means. Servers before version 0.5 know only ids.
+//! Asks the servers which room or person a name on the command line means.  
 
 use std::time::Duration;
 
@@ -31,7 +31,6 @@ pub(super) fn find_account(
 }
 
 /// The account in `state` that is shown as `typed`, or else `name`. A removed account can be exported, so a user name stays in any case.
-#[cfg(feature = "replicated-log")]
 pub(super) fn account_in(
     state: &crate::server::chat_state::ReplicatedStorage,
     name: &Name,
@@ -63,7 +62,7 @@ pub(super) fn was_removed(name: &Name, servers: &Servers) -> Result<bool, StartE
 fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, StartError> {
     let question = question.clone().with_id("resolve");
     match servers.ask(|address, tls| ask(address, &question, tls)) {
-        // Unless the server is just too old, it also refuses the command, which then says why.
+        // The server also refuses the command, which then says why.
         Err(QueryError::Refused(refusal)) if !refusal.retryable => Ok(None),
         found => Ok(Some(found?)),
     }
@@ -76,7 +75,6 @@ pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Resu
 }
 
 /// The same for a room that must exist.
-#[cfg(feature = "sites")]
 pub(super) fn find_known_room(
     name: &mut Name,
     typed: &str,

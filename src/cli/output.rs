@@ -30,7 +30,7 @@ macro_rules! note {
 pub use crate::{note, say, show};
 
 /// `value` as a line of JSON, without invisible characters.
-pub fn json_line(value: &impl Serialize) -> String {
+pub(crate) fn json_line(value: &impl Serialize) -> String {
     // Cannot fail: all keys are strings.
     visible_json(&serde_json::to_string(value).unwrap_or_default()).into_owned() + "\n"
 }
@@ -49,7 +49,6 @@ thread_local! {
 }
 
 /// Prints the standard output of `work` at its end, so that no line of another process interrupts it.
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(super) fn in_one_piece<T>(work: impl FnOnce() -> T) -> T {
     COLLECTED.set(Some(String::new()));
     let result = work();

@@ -4,12 +4,11 @@ use std::borrow::Cow;
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use unicode_width::UnicodeWidthStr;
 
 use super::markdown::{CODE, with_codes};
 use crate::client::{Change, ClientEvent, Delivery};
-pub use crate::compat::events::{notice, notice_for_terminal};
 use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
 use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted, without_ansi,
@@ -85,7 +84,7 @@ pub(super) fn told(text: &str) -> (Option<Cow<'_, str>>, &str) {
 }
 
 /// `[room] name: text`.
-pub fn delivery_line(delivery: &Delivery) -> String {
+pub(crate) fn delivery_line(delivery: &Delivery) -> String {
     let Delivery { room, sender, text, .. } = delivery;
     let (does, text) = told(text);
     if let Some(does) = does {
@@ -94,14 +93,7 @@ pub fn delivery_line(delivery: &Delivery) -> String {
     format!("[{}] {}: {}", visible(room), visible(sender), plain(text))
 }
 
-/// A message for the user `reader`, with its time. History is dim. A message that mentions the reader is bright and
-/// rings the bell. Further lines of a longer text begin with a bar, so that none looks like another message.
-pub fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) -> String {
-    let mentions = is_mention(&delivery.text, reader);
-    message_line(delivery, None, &visible(&delivery.sender), mentions, style)
-}
-
-/// [`delivery_for_terminal`] with the `number` of the message, and the sender's `name`, which must be safe to print.
+/// The line for `delivery` on a terminal, with the `number` of the message, and the sender's `name`, which must be safe to print.
 pub(super) fn message_line(
     delivery: &Delivery,
     number: Option<u64>,
@@ -127,7 +119,7 @@ pub(super) fn message_line(
 }
 
 /// Whether `text` contains `name` as a word, in upper or lower case.
-pub fn is_mention(text: &str, name: &str) -> bool {
+pub(crate) fn is_mention(text: &str, name: &str) -> bool {
     let (text, name) = (unformatted(text).to_lowercase(), name.to_lowercase());
     let is_part = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == '-');
     !name.is_empty()
@@ -138,13 +130,13 @@ pub fn is_mention(text: &str, name: &str) -> bool {
 }
 
 /// The time `timestamp_ms`, in milliseconds since 1970, in the user's time zone.
-pub fn local(timestamp_ms: u64) -> Zoned {
+pub fn local(timestamp_ms: u64) -> ZonedDateTime {
     let ms = i64::try_from(timestamp_ms).unwrap_or(i64::MAX);
-    Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX).to_zoned(TimeZone::system())
+    Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system())
 }
 
 /// `14:05`.
-fn clock(time: &Zoned) -> String {
+fn clock(time: &ZonedDateTime) -> String {
     format!("{:02}:{:02}", time.hour(), time.minute())
 }
 
@@ -292,6 +284,11 @@ pub(super) fn columns(rows: &[impl AsRef<[String]>]) -> String {
 mod tests {
     use super::*;
 
+    fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) -> String {
+        let mentions = is_mention(&delivery.text, reader);
+        message_line(delivery, None, &visible(&delivery.sender), mentions, style)
+    }
+
     fn delivery(text: &str, history: bool) -> Delivery {
         Delivery {
             message_id: "b-1".into(),
@@ -376,7 +373,7 @@ mod tests {
 
     #[test]
     fn times_are_those_of_the_users_clock() {
-        let time: Zoned = "2026-12-22T09:05:59+01:00[+01:00]".parse().unwrap();
+        let time: ZonedDateTime = "2026-12-22T09:05:59+01:00[+01:00]".parse().unwrap();
         assert_eq!(clock(&time), "09:05");
         assert_eq!(day(time.date()), "--- Tuesday, 22 December 2026 ---");
     }

@@ -11,7 +11,6 @@ use super::output::{json_line, note, say, show};
 use super::render::local;
 use super::source::Source;
 use super::{Outcome, warn};
-pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
 use crate::config::options::number;
 use crate::domain::content::MembersContent;
@@ -42,7 +41,7 @@ Examples:
 
 /// The options of `roundtable restore`.
 #[derive(Args, Clone, Debug)]
-pub struct RestoreArgs {
+pub(crate) struct RestoreArgs {
     /// A backup, the place in --backup-to, or the data folder of a surviving server; it is not changed
     pub from: PathBuf,
     /// The new data folder
@@ -293,22 +292,12 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-#[cfg(feature = "import")]
 fn export_archive(
     args: &ExportOptions,
     source: &Source,
     state: &ReplicatedStorage,
 ) -> Result<Outcome, StartError> {
     super::archive::run(args, state, &|id| source.open_file(id))
-}
-
-#[cfg(not(feature = "import"))]
-fn export_archive(
-    _: &ExportOptions,
-    _: &Source,
-    _: &ReplicatedStorage,
-) -> Result<Outcome, StartError> {
-    Err(StartError::Usage("an archive needs a program with the cargo feature import".into()))
 }
 
 /// Fails if a part of `state` could not be read from its `folder`.
@@ -327,7 +316,7 @@ pub(super) fn local_ms(text: &str) -> Result<u64, String> {
     let text = trim(text);
     let local = || {
         let time = text.parse::<jiff::civil::DateTime>().ok().filter(|_| !text.contains('['))?;
-        time.to_zoned(jiff::tz::TimeZone::system()).ok()
+        time.to_zoned_datetime(jiff::tz::TimeZone::system()).ok()
     };
     if let Some(zone) = std::env::var_os("TZ").filter(|_| jiff::tz::TimeZone::try_system().is_err())
         && text.parse::<jiff::Timestamp>().is_err()
@@ -337,7 +326,7 @@ pub(super) fn local_ms(text: &str) -> Result<u64, String> {
             zone.display()
         ));
     }
-    let zoned = || text.parse::<jiff::Zoned>().ok().or_else(local).map(|it| it.timestamp());
+    let zoned = || text.parse::<jiff::ZonedDateTime>().ok().or_else(local).map(|it| it.timestamp());
     let time = text.parse::<jiff::Timestamp>().ok().or_else(zoned);
     let ms = time.and_then(|time| time.as_millisecond().try_into().ok());
     ms.ok_or_else(|| "give a time such as '2026-12-22 14:30' or 2026-12-22T14:30+01:00".into())

@@ -25,9 +25,6 @@ pub(super) fn results(
     let notice = |text: &str| style.paint("2", &format!("* {}", plain(text))) + "\n";
     let page = match &found.page {
         Ok(page) => page,
-        Err(error) if error.code == "UNKNOWN_TYPE" => {
-            return notice("this server cannot search yet; it needs a newer version");
-        }
         Err(error) => return notice(&format!("not searched: {}", error.reason)),
     };
     let SearchPage { messages, marks, next, incomplete, similar } = page;

@@ -20,7 +20,6 @@ use crate::network::connection_manager::split_address;
 use crate::network::listener::bind_listener;
 use crate::network::tcp_connection::{ConnectionSettings, TlsSettings};
 use crate::network::tls::{ClientTls, PublicCertificate, ServerTls};
-#[cfg(feature = "tls")]
 use crate::network::tls::{PrivateCertificates, Site};
 use crate::server::core::health_checks::HealthTiming;
 use crate::server::server_node::recovery::LogOpening;
@@ -66,7 +65,6 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
-    #[cfg(any(feature = "acme", feature = "oidc", feature = "s3"))]
     crate::network::http_client::stop_with(stop.clone());
     loop {
         let PreparedServer { mut node, outside, mut folder } =
@@ -250,7 +248,6 @@ fn tls(config: &ServerSettings, port: u16) -> Result<TlsSettings, StartError> {
     let hosts: Vec<String> = hosts.iter().map(host).collect();
     let accepts = ServerTls::new(key, config.id.as_str(), &hosts, config.insecure);
     let mut accepts = accepts.map_err(failed)?;
-    #[cfg(feature = "tls")]
     {
         // Not the machine's name or `--peers`: they differ between the servers, which must all offer the same authority.
         let mut hosts = config.web_host.clone();
@@ -270,7 +267,6 @@ fn tls(config: &ServerSettings, port: u16) -> Result<TlsSettings, StartError> {
     })
 }
 
-#[cfg(feature = "tls")]
 pub(super) fn authority_ranges(config: &ServerSettings) -> Result<Vec<Site>, StartError> {
     let parse = |text: &String| {
         Site::range(text).ok_or_else(|| StartError::Usage(format!(

@@ -9,7 +9,6 @@ use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
 use crate::client::explain::upgrade;
 use crate::client::{QueryError, fetch_status, fetch_status_of_room};
-pub use crate::compat::status::table;
 use crate::domain::content::operation::Operation;
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::content::{
@@ -224,7 +223,7 @@ fn servers_table(status: &ClusterStatus) -> String {
 }
 
 /// The rooms as a table.
-pub fn rooms_table(rooms: &[RoomStatus]) -> String {
+pub(crate) fn rooms_table(rooms: &[RoomStatus]) -> String {
     let titles = ["ROOM", "HOST", "REPLICAS", "MESSAGES", "MEMBERS", "TOPIC"].map(String::from);
     let mut lines = vec![titles];
     for room in rooms {
@@ -243,7 +242,7 @@ pub fn rooms_table(rooms: &[RoomStatus]) -> String {
 }
 
 /// The statistics as a table.
-pub fn statistics_table(statistics: &Statistics) -> String {
+pub(crate) fn statistics_table(statistics: &Statistics) -> String {
     let Statistics { messages, bytes, deleted, sessions, accounts, rooms, next } = statistics;
     let titles = ["ROOM", "MESSAGES", "BYTES", "SENDERS", "MEMBERS"].map(String::from);
     let mut rows = vec![titles];

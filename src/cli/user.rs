@@ -22,9 +22,7 @@ use super::render::{columns, local};
 use super::{Outcome, names, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, set_display_name};
 use crate::client::{ChatClient, QueryError, fetch_status};
-pub use crate::compat::options::run_user as run;
 use crate::domain::Token;
-use crate::domain::content::login::{LoginRequest, Meaning};
 use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
@@ -87,10 +85,6 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     }
     let naming = match &mut what {
         AccountCommand::List => return list(args.format, &servers),
-        AccountCommand::Settle { name, meaning } => {
-            return settle(name.take(), *meaning, &servers, operator(&args.connect));
-        }
-        #[cfg(feature = "sites")]
         AccountCommand::Move { names, to } => {
             return super::site::moves::move_users(names, to, &servers);
         }
@@ -136,7 +130,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         note!("The servers mail the invitation. If that fails, roundtable explain says why.");
     } else if let Some((token, about)) = &token {
         let page = || args.page_url.unwrap_or_else(|| page_at(&asked, servers.tls.as_ref()));
-        if let Some(link) = link_of(&request, token, page).filter(|_| cfg!(feature = "web")) {
+        if let Some(link) = link_of(&request, token, page) {
             note!("{SEND_LINK}\n\n  {}\n", visible_lines(&link));
         }
         // Scripts read the token alone from the standard output.
@@ -165,29 +159,12 @@ fn list(format: Format, servers: &Servers) -> Result<Outcome, StartError> {
         show!("{}", json_of(&accounts, &restricted));
         return Ok(Outcome::Done);
     }
-    #[cfg(feature = "sites")]
     let logins = logins
         .into_iter()
         .chain(super::site::moves::elsewhere(accounts.iter().map(|it| &it.name), servers))
         .collect();
     let tables = table_with(&accounts, &restricted, &logins) + &webhook::table(&webhooks);
     show!("{}", visible_lines(&tables));
-    Ok(Outcome::Done)
-}
-
-/// Gives `meaning` to the old tokens of the account `name`, or to all that have none yet.
-fn settle(
-    name: Option<Name>,
-    meaning: Meaning,
-    servers: &Servers,
-    mut operator: crate::client::Operator,
-) -> Result<Outcome, StartError> {
-    let request = LoginRequest::Settle { name, meaning };
-    let answer = servers.ask(|address, tls| operator.change_login(address, &request, tls));
-    answer.map_err(|error| failure(&error, &operator, "explain"))?;
-    note!(
-        "These tokens and webhooks have the meaning of {meaning}. A connected bot gets it with its next connection."
-    );
     Ok(Outcome::Done)
 }
 
@@ -208,7 +185,6 @@ fn find_names(
 }
 
 /// Gives the account `name` a new invitation in place of its password, and returns the link. `page` is found out once, if it is not given.
-#[cfg(feature = "import")]
 pub(super) fn invite(
     name: &Name,
     servers: &Servers,
@@ -352,12 +328,8 @@ fn order(
         _ => None,
     };
     let request = match what {
-        #[cfg(feature = "sites")]
         AccountCommand::Move { .. } => {
             return Err(StartError::Usage("an operator does this: roundtable user move".into()));
-        }
-        AccountCommand::Settle { .. } => {
-            return Err(StartError::Usage("an operator does this: roundtable user settle".into()));
         }
         AccountCommand::List => AccountContent::List { after: None },
         AccountCommand::Add { name, role, invite, .. } => {
@@ -380,18 +352,12 @@ fn order(
 }
 
 /// Asks for the new password of `name`, and hashes it.
-#[cfg(feature = "replicated-log")]
 fn new_verifier(name: &Name, file: Option<&Path>) -> Result<String, StartError> {
     use crate::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
     let password = super::password::chosen(name, file)?;
     let mut salt = Random::default();
     getrandom::fill(&mut salt)?;
     Ok(verifier_of(&password, &salt, &mut HashMemory::default()))
-}
-
-#[cfg(not(feature = "replicated-log"))]
-fn new_verifier(_name: &Name, _file: Option<&Path>) -> Result<String, StartError> {
-    Err(StartError::Usage("this program was built without accounts".into()))
 }
 
 /// The accounts as a line of JSON. A restricted one keeps the role `guest`, which scripts know.

@@ -16,7 +16,6 @@
 
 mod requests;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
@@ -33,10 +32,10 @@ use super::outbox::{Outbox, Said};
 use super::session::identity::Password;
 use super::session::outstanding::Unacked;
 use super::session::{Question, Session};
-use super::shared::{Inner, Outlet, Queue, State, flush};
+use super::shared::{Inner, State, flush};
 use crate::domain::checked::DEFAULT_CLUSTER;
 use crate::domain::content::{SearchRequest, ServerAddress};
-use crate::domain::ids::{Name, name_fault};
+use crate::domain::ids::Name;
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use crate::error::StartError;
 use crate::network::framing;
@@ -45,11 +44,11 @@ use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, UDPHa
 use crate::system::threads::Threads;
 
 /// The most messages that may await their acknowledgement. [`ChatClient::send_message`] blocks at this limit.
-pub const OUTSTANDING_MAX: usize = 1024;
+pub(crate) const OUTSTANDING_MAX: usize = 1024;
 /// The most bytes that their texts may have together.
-pub const OUTSTANDING_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub(crate) const OUTSTANDING_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The most events that may wait to be read. At this limit the client stops reading from the server.
-pub const EVENTS_MAX: usize = 16 * 1024;
+pub(crate) const EVENTS_MAX: usize = 16 * 1024;
 /// The longest frame that is accepted from a server, in bytes. A delivered message is longer than the one that was sent.
 const RECEIVED_FRAME_BYTES_MAX: usize = 8 * framing::FRAME_BYTES_MAX;
 /// How long [`ChatClient::stop`] waits for its threads.
@@ -115,18 +114,15 @@ pub struct ChatClient {
 }
 
 impl ChatClient {
-    /// A client whose events arrive at [`reports`](Self::reports), unless `outlet` takes them.
-    pub(crate) fn open(
-        settings: ClientSettings,
-        outbox: Option<&Path>,
-        outlet: Option<Box<dyn Outlet>>,
-    ) -> Result<Self, StartError> {
-        // The first release accepted more names, and stored ones are converted in the same way.
-        let old =
-            name_fault(&settings.username).is_none().then(|| Name::of_old(&settings.username));
-        let name = old.map_or_else(|| settings.username.parse(), Ok);
+    /// A client that knows no server yet, with a new session.
+    pub fn new(settings: ClientSettings) -> Result<Self, StartError> {
+        Self::open(settings, None)
+    }
+
+    /// With an `outbox`, the client keeps its unacknowledged messages in that file, and continues the session of that file.
+    pub fn open(settings: ClientSettings, outbox: Option<&Path>) -> Result<Self, StartError> {
+        let name = settings.username.parse::<Name>();
         let name = name.map_err(|fault| StartError::Usage(format!("the user name {fault}")))?;
-        let spelled_user = settings.username.clone();
         let settings = ClientSettings { username: name.into(), ..settings };
         let threads = Threads::new("client");
         let mut connection_settings = ConnectionSettings::new(&settings.username);
@@ -137,15 +133,8 @@ impl ChatClient {
         let (mut session, outbox) = open_session(&settings, outbox)?;
         session.set_password(settings.password.clone());
         session.set_new_password(settings.new_password.clone());
-        let state = State {
-            session,
-            server_connection: None,
-            reading: false,
-            last_reason: String::new(),
-            spelled_user,
-            spelled_rooms: BTreeMap::new(),
-            next_spelling: None,
-        };
+        let state =
+            State { session, server_connection: None, reading: false, last_reason: String::new() };
         let inner = Inner {
             settings,
             outbox: outbox.map(Mutex::new),
@@ -154,8 +143,7 @@ impl ChatClient {
             manager: ConnectionManager::new(connection_settings, threads.clone()).into(),
             udp_handler,
             threads,
-            events: Queue::new(|| bounded(EVENTS_MAX)),
-            outlet,
+            events: bounded(EVENTS_MAX),
             telling: AtomicBool::new(false),
             wake: bounded(1),
         };
@@ -193,7 +181,7 @@ impl ChatClient {
     }
 
     /// The known servers, as `host:port`.
-    pub fn known_servers(&self) -> Vec<String> {
+    pub(crate) fn known_servers(&self) -> Vec<String> {
         self.inner.state.lock().session.addresses().iter().map(Into::into).collect()
     }
 
@@ -260,27 +248,14 @@ impl ChatClient {
         discover(udp_handler, &settings.cluster, None, port, callback);
     }
 
-    /// Joins a room, which is created if it does not exist. The answer is [`Event::Joined`](crate::client::Event::Joined).
+    /// Joins a room, which is created if it does not exist. The answer is [`ClientEvent::Joined`].
     pub fn join_room(&self, room_id: &str) {
         self.join_room_with_history(room_id, None);
     }
 
     /// [`join_room`](Self::join_room), with the last `history` messages first. In a room that is joined already, it shows them again.
     pub fn join_room_with_history(&self, room_id: &str, history: Option<u32>) {
-        let (name, mut state) = (small(room_id), self.inner.state.lock());
-        let typed = state.next_spelling.take_if(|typed| typed.eq_ignore_ascii_case(&name));
-        let room_id = typed.as_deref().unwrap_or(room_id);
-        if !state.session.has_room(&name) {
-            state.spelled_rooms.remove(&name);
-            state.spelled_rooms.extend((name != room_id).then(|| (name.clone(), room_id.into())));
-        }
-        drop(state);
-        self.inner.step(|session| session.enter_room(&name, history));
-    }
-
-    /// Makes the next join of the room `typed` use this spelling, whichever it is called with.
-    pub(crate) fn spell_next_join(&self, typed: &str) {
-        self.inner.state.lock().next_spelling = Some(typed.into());
+        self.inner.step(|session| session.enter_room(&small(room_id), history));
     }
 
     /// Whether the client has joined the room, or is joining it. False once that was refused.
@@ -288,12 +263,12 @@ impl ChatClient {
         self.inner.state.lock().session.has_room(&small(room_id))
     }
 
-    /// Leaves a room. The answer is [`Event::Left`](crate::client::Event::Left).
+    /// Leaves a room. The answer is [`ClientEvent::Left`].
     pub fn leave_room(&self, room_id: &str) {
         self.inner.step(|session| session.exit_room(&small(room_id)));
     }
 
-    /// Sends `content` to a room and returns the id of the message. [`Event::Acked`](crate::client::Event::Acked) acknowledges it. Blocks while too
+    /// Sends `content` to a room and returns the id of the message. [`ClientEvent::Acked`] acknowledges it. Blocks while too
     /// many messages are unacknowledged.
     pub fn send_message(&self, content: &str, room_id: &str) -> Result<String, SendError> {
         self.check_length(content, room_id)?;
@@ -365,7 +340,7 @@ impl ChatClient {
     }
 
     /// The events, in order. Each event goes to one receiver only, so use a single one.
-    pub(crate) fn reports(&self) -> &Receiver<ClientEvent> {
+    pub fn events(&self) -> &Receiver<ClientEvent> {
         &self.inner.events.1
     }
 
@@ -374,18 +349,13 @@ impl ChatClient {
         self.inner.state.lock().session.outstanding().iter().cloned().collect()
     }
 
-    /// The ids of the messages that have waited longer than `limit` for their acknowledgement. Each is returned once.
-    pub fn overdue(&self, limit: Duration) -> Vec<String> {
-        self.inner.state.lock().session.overdue(Instant::now(), limit)
-    }
-
     /// The rooms that messages of the outbox wait for. Join them.
-    pub fn restored_rooms(&self) -> Vec<String> {
+    pub(crate) fn restored_rooms(&self) -> Vec<String> {
         self.inner.state.lock().session.restored_rooms()
     }
 
     /// Whether `message_id` belongs to a message, not to another request.
-    pub fn is_message_id(&self, message_id: &str) -> bool {
+    pub(crate) fn is_message_id(&self, message_id: &str) -> bool {
         let number = message_id.rsplit_once('-').map(|(_, number)| number.parse::<u64>());
         number.is_some_and(|number| number.is_ok())
     }
@@ -407,7 +377,7 @@ impl ChatClient {
     }
 
     /// Receives the report of a thread that panicked. That is a bug, and the client ends.
-    pub fn panics(&self) -> &Receiver<String> {
+    pub(crate) fn panics(&self) -> &Receiver<String> {
         self.inner.threads.panics()
     }
 

@@ -23,7 +23,7 @@ const ANSWER_BYTES_MAX: usize = 1000;
 /// Broadcasts requests for servers of `cluster` to the port `port`. `callback` gets the live servers of each reply, the
 /// replying one first, until it returns `Break` or two seconds have passed. With the cluster's `key`, only replies that
 /// prove knowledge of it count. Without a key any host can reply.
-pub fn discover(
+pub(crate) fn discover(
     udp: &UDPHandler,
     cluster: &str,
     key: Option<&Key>,

@@ -7,7 +7,6 @@ use serde::Serialize;
 use super::answer::{Answer, Exchange, Notice};
 use super::change::Change;
 use super::session::Found;
-pub use crate::compat::events::{Event, News};
 use crate::domain::content::{
     AccountStatus, ClusterStatus, Position, RoomStatus, Statistics, Topic,
 };
@@ -15,7 +14,12 @@ use crate::domain::{Index, Message};
 
 /// Something that happened to a [`ChatClient`](super::ChatClient).
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum ClientEvent {
+#[expect(
+    missing_docs,
+    private_interfaces,
+    reason = "the variants explain their fields; only this crate reads the last three"
+)]
+pub enum ClientEvent {
     /// The first connection is established.
     Connected { server: String },
     /// The connection was lost a second ago and is not replaced yet. The client tries other servers by itself, and

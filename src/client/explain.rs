@@ -17,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-pub use crate::compat::status::{Answer, explain, not_asked};
 use crate::domain::NodeId;
 use crate::domain::content::ClusterStatus;
 
@@ -33,13 +32,11 @@ mod servers;
 pub(crate) mod settings;
 mod sign_on;
 mod sites;
-mod tokens;
 pub(crate) mod upgrade;
 mod verdict;
 
 use condition::Condition;
 pub(crate) use condition::NamedFinding;
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) use verdict::RECOVER_FROM_BACKUPS;
 
 /// The answer of one server, or why there is none.
@@ -54,7 +51,7 @@ pub(crate) struct ServerAnswer {
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Weight {
+pub(crate) enum Weight {
     /// Normal.
     Fine,
     /// Worth knowing; users can still write.
@@ -65,7 +62,7 @@ pub enum Weight {
 
 /// A finding about the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Finding {
+pub(crate) struct Finding {
     /// Its severity.
     pub weight: Weight,
     /// The finding as a sentence.
@@ -96,7 +93,6 @@ fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFindi
     rest.extend(sign_on::findings(said));
     rest.extend(said.iter().flat_map(|it| sign_on::refusals(it)));
     rest.extend(sites::findings(said));
-    rest.extend(tokens::unsettled(said));
     rest.extend(settings::findings(said));
     rest.extend(copies::findings(said));
     rest.extend(risks::findings(said));

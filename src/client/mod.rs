@@ -22,9 +22,9 @@ pub mod addresses;
 
 pub mod change;
 
-pub mod outbox;
+pub(crate) mod outbox;
 
-pub mod chat_client;
+pub(crate) mod chat_client;
 
 pub(crate) mod shared;
 
@@ -32,7 +32,7 @@ pub mod keeper;
 
 pub mod discovery;
 
-pub mod status_query;
+pub(crate) mod status_query;
 
 pub(crate) mod servers;
 
@@ -41,13 +41,10 @@ pub(crate) mod explain;
 #[cfg(test)]
 pub(crate) mod test_server;
 
-#[doc(hidden)]
-pub use crate::compat::paths::client::*;
 pub use change::Change;
-pub use chat_client::{ChatClient, ClientSettings, SendError};
-pub(crate) use event::ClientEvent;
-pub use event::{Delivery, Event, News};
+pub(crate) use chat_client::SendError;
+pub use chat_client::{ChatClient, ClientSettings};
+pub use event::{ClientEvent, Delivery};
 pub use session::Question;
 pub use session::identity::Password;
-pub use status_query::{AskError, Operator, ask_accounts, query_status, query_status_of_room};
-pub(crate) use status_query::{QueryError, fetch_status, fetch_status_of_room};
+pub use status_query::{Operator, QueryError, fetch_status, fetch_status_of_room};

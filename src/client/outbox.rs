@@ -39,7 +39,7 @@ const MODE: u32 = 0o600;
 
 /// A message that has no answer yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Said {
+pub(crate) struct Said {
     /// Its id, `<session>-<n>`.
     pub id: String,
     /// Its room.
@@ -50,7 +50,7 @@ pub struct Said {
 
 /// What a file held when it was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Restored {
+pub(crate) struct Restored {
     /// The session's id.
     pub session: String,
     /// How far the session has come.
@@ -79,7 +79,7 @@ struct Head {
 
 /// An open outbox. No other process can open the file until this is dropped.
 #[derive(Debug)]
-pub struct Outbox {
+pub(crate) struct Outbox {
     path: PathBuf,
     /// Locked; the operating system unlocks it, however the process ends.
     file: File,
@@ -93,7 +93,7 @@ pub struct Outbox {
 
 impl Outbox {
     /// Opens the file at `path`, or creates it, and returns what it held. A new file belongs to `session`.
-    pub fn open(
+    pub(crate) fn open(
         path: &Path,
         session: &str,
         user: &str,
@@ -249,14 +249,14 @@ impl Outbox {
     }
 
     /// Stores a message durably. Then it may be sent.
-    pub fn said(&mut self, said: Said) -> io::Result<()> {
+    pub(crate) fn said(&mut self, said: Said) -> io::Result<()> {
         self.append(&Line::Said(said.clone()), true)?;
         self.take(Line::Said(said));
         Ok(())
     }
 
     /// The message `id` was acknowledged, or refused for good.
-    pub fn done(&mut self, id: &str) -> io::Result<()> {
+    pub(crate) fn done(&mut self, id: &str) -> io::Result<()> {
         if self.open.get(&number(id)).is_none_or(|said| said.id != id) {
             return Ok(());
         }
@@ -268,7 +268,7 @@ impl Outbox {
     }
 
     /// Stores `life` durably, if it has changed.
-    pub fn note(&mut self, life: Life) -> io::Result<()> {
+    pub(crate) fn note(&mut self, life: Life) -> io::Result<()> {
         if self.life == life {
             return Ok(());
         }

@@ -20,12 +20,12 @@
 
 mod answers;
 mod chat_clock;
-pub mod identity;
+pub(crate) mod identity;
 pub mod outstanding;
 mod questions;
 mod requests;
 mod restore;
-pub mod room_view;
+pub(crate) mod room_view;
 mod search;
 pub mod silence;
 
@@ -34,8 +34,7 @@ use std::time::{Duration, Instant};
 
 use super::addresses::Addresses;
 use super::event::ClientEvent;
-pub use crate::compat::client::Step;
-use crate::domain::content::{AccountContent, ClientJoin, SearchRequest};
+use crate::domain::content::{ClientJoin, SearchRequest};
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
@@ -50,13 +49,13 @@ const UNTOLD_MAX: Duration = Duration::from_secs(1);
 
 /// The result of an input.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct Effects {
+pub struct Effects {
     /// The messages to send on the current connection, in order.
-    pub(crate) send: Vec<Message>,
+    pub send: Vec<Message>,
     /// The events for the user, in order.
-    pub(crate) events: Vec<ClientEvent>,
+    pub events: Vec<ClientEvent>,
     /// What to do with the connection.
-    pub(crate) next: Next,
+    pub next: Next,
 }
 
 impl Effects {
@@ -107,8 +106,6 @@ enum Request {
     /// CLIENT_LEAVE.
     Goodbye,
     Ask(Question),
-    /// The ROSTER that precedes this change of a restricted guest.
-    Restrict(AccountContent),
     Search,
     /// Sent only to check that the server still answers.
     Probe,
@@ -211,7 +208,7 @@ impl Session {
     }
 
     /// How long a server that refused the client for now asked it to wait. Returned once.
-    pub fn take_pause(&mut self) -> Option<Duration> {
+    pub(crate) fn take_pause(&mut self) -> Option<Duration> {
         self.pause.take()
     }
 
@@ -240,13 +237,8 @@ impl Session {
         &self.outstanding
     }
 
-    /// The ids of the outstanding messages that were written more than `limit` before `now`. Each is returned once.
-    pub fn overdue(&mut self, now: Instant, limit: Duration) -> Vec<String> {
-        self.outstanding.overdue(now, limit)
-    }
-
     /// Call when there is a connection to `address`. Returns the CLIENT_JOIN to send.
-    pub(crate) fn on_connected(&mut self, address: &str, now: Instant) -> Effects {
+    pub fn on_connected(&mut self, address: &str, now: Instant) -> Effects {
         self.phase = Phase::Greeting(address.into());
         (self.silence, self.progressed) = (Some(Silence::new(now)), false);
         let join = ClientJoin { after: self.private.position(), ..self.identity.introduce() };
@@ -264,7 +256,7 @@ impl Session {
 
     /// Call when the connection is lost, with the `reason`. The next connection continues from here. If that takes
     /// long, [`on_tick`](Self::on_tick) reports the loss. Otherwise the event of the next connection does.
-    pub(crate) fn on_lost(&mut self, reason: &str) -> Vec<ClientEvent> {
+    pub fn on_lost(&mut self, reason: &str) -> Vec<ClientEvent> {
         self.give_up(|address| format!("lost {address} ({reason})"))
     }
 
@@ -293,10 +285,6 @@ impl Session {
                 events.push(questions::given_up(id.clone(), reason));
                 false
             }
-            Request::Restrict(_) => {
-                events.push(questions::given_up(id.clone(), questions::OFFLINE));
-                false
-            }
             Request::Ask(_) => true,
             Request::Leave(room) => {
                 // The connection is gone, and the room membership with it.
@@ -313,7 +301,7 @@ impl Session {
     }
 
     /// Call regularly. Detects a server that has fallen silent, and reports a connection that is lost for a while.
-    pub(crate) fn on_tick(&mut self, now: Instant) -> Effects {
+    pub fn on_tick(&mut self, now: Instant) -> Effects {
         let owed = self.owed();
         let verdict = self.silence.as_mut().map_or(Verdict::Wait, |it| it.tick(now, owed));
         let mut step = match verdict {
@@ -345,7 +333,7 @@ impl Session {
 
     /// Joins `room` and requests the last `history` messages, or the server's default number for `None`. In a room that
     /// is joined already, requests its history again.
-    pub(crate) fn enter_room(&mut self, room: &str, history: Option<u32>) -> Effects {
+    pub fn enter_room(&mut self, room: &str, history: Option<u32>) -> Effects {
         self.outstanding.awaited.remove(room);
         let joined = self.rooms.get(room).map(|view| view.joined);
         let past = if joined.is_some() { Past::Again } else { Past::First };
@@ -367,7 +355,7 @@ impl Session {
     }
 
     /// Leaves `room`.
-    pub(crate) fn exit_room(&mut self, room: &str) -> Effects {
+    pub fn exit_room(&mut self, room: &str) -> Effects {
         if self.rooms.remove(room).is_none() {
             return Effects::default();
         }
@@ -379,7 +367,7 @@ impl Session {
     }
 
     /// Sends `text` to `room`, now or on the next connection. Returns the message's id.
-    pub(crate) fn say(&mut self, text: &str, room: &str, now: Instant) -> (String, Effects) {
+    pub fn say(&mut self, text: &str, room: &str, now: Instant) -> (String, Effects) {
         let ready = self.is_ready(room);
         let chat = self.outstanding.add(&self.id, (room, text), ready, now);
         let step = Effects::send(ready.then(|| chat_message(&self.username, chat)));
@@ -388,7 +376,7 @@ impl Session {
 
     /// Ends the session and informs the server. Otherwise the servers would reserve its name and memberships for a
     /// while, in case it returns.
-    pub(crate) fn quit(&mut self) -> Effects {
+    pub fn quit(&mut self) -> Effects {
         let goodbye = self.request(Kind::ClientLeave, Request::Goodbye);
         let step = Effects::send(self.is_online().then_some(goodbye));
         self.phase = Phase::Ended;
@@ -427,7 +415,7 @@ impl Session {
     }
 
     /// Leaves this server for the next one.
-    pub(crate) fn change_server(&mut self, reason: &str) -> Effects {
+    pub fn change_server(&mut self, reason: &str) -> Effects {
         self.move_because(reason, |address| format!("left {address} ({reason})"))
     }
 

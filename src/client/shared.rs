@@ -5,11 +5,9 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
-use std::any::Any;
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, select};
@@ -19,21 +17,13 @@ use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
 use super::event::ClientEvent;
 use super::outbox::Outbox;
 use super::session::{Effects, Next, Session};
-use crate::domain::{Frame, Kind, Message};
+use crate::domain::Message;
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
 use crate::system::threads::Threads;
 
 /// The limit of the send queue, in bytes: all outstanding messages, with every byte escaped.
 const SEND_QUEUE_BYTES_MAX: usize = 8 * OUTSTANDING_BYTES_MAX;
-
-/// A channel that takes no memory until it is used.
-pub(crate) type Queue<T> = LazyLock<(Sender<T>, Receiver<T>)>;
-
-/// Reports the events of a `client` in another form.
-pub(crate) trait Outlet: Any + std::fmt::Debug + Send + Sync {
-    fn tell(&self, client: &Inner, events: Vec<ClientEvent>);
-}
 
 /// The shared state.
 #[derive(Debug)]
@@ -48,9 +38,7 @@ pub(crate) struct Inner {
     pub(super) manager: Arc<ConnectionManager>,
     pub(super) udp_handler: UDPHandler,
     pub(crate) threads: Threads,
-    pub(crate) events: Queue<ClientEvent>,
-    /// Takes the events instead, if a user of the library has made this client.
-    pub(crate) outlet: Option<Box<dyn Outlet>>,
+    pub(super) events: (Sender<ClientEvent>, Receiver<ClientEvent>),
     /// Whether a reader thread waits because the queue of events is full. Then silence is not the server's fault.
     pub(super) telling: AtomicBool,
     /// Wakes the keeper thread. One token is enough.
@@ -67,25 +55,9 @@ pub(super) struct State {
     pub(super) reading: bool,
     /// Why the last connection was given up.
     pub(super) last_reason: String,
-    /// The user's name as it was given, and the names of rooms that were given with capital letters. A server may have kept `Ops` apart from `ops`.
-    pub(super) spelled_user: String,
-    pub(super) spelled_rooms: BTreeMap<String, String>,
-    /// The spelling for the next join of that room, if its caller has only the name.
-    pub(super) next_spelling: Option<String>,
 }
 
 impl State {
-    /// `msg` as it is sent: a join has the name as the user spells it.
-    fn spelled(&self, msg: &Message) -> Frame {
-        match (msg.kind(), self.spelled_rooms.get(&msg.room_id)) {
-            (Kind::JoinRoom, Some(room_id)) => msg.clone().in_room(room_id).to_frame(),
-            (Kind::ClientJoin, _) if msg.sender_id.eq_ignore_ascii_case(&self.spelled_user) => {
-                Message { sender_id: self.spelled_user.clone(), ..msg.clone() }.to_frame()
-            }
-            _ => msg.to_frame(),
-        }
-    }
-
     /// Whether the last connection is closed, and its reader has ended.
     pub(super) fn is_disconnected(&self) -> bool {
         !self.reading && self.server_connection.is_none()
@@ -116,7 +88,7 @@ impl Inner {
         let conn = state.server_connection.clone();
         if let Some(conn) = &conn {
             for msg in &step.send {
-                conn.queue(&state.spelled(msg));
+                conn.queue(&msg.to_frame());
             }
         }
         if let Next::Move { reason } | Next::End { reason } = &step.next {
@@ -147,17 +119,10 @@ impl Inner {
         }
     }
 
-    /// Reports events to the user.
+    /// Reports events to the user. Blocks while their queue is full.
     fn tell(&self, events: Vec<ClientEvent>) {
-        match &self.outlet {
-            Some(outlet) => outlet.tell(self, events),
-            None => self.put(&self.events.0, events),
-        }
-    }
-
-    /// Blocks while `queue` is full.
-    pub(crate) fn put<T>(&self, queue: &Sender<T>, items: impl IntoIterator<Item = T>) {
-        for item in items {
+        let queue = &self.events.0;
+        for item in events {
             let Err(full) = queue.try_send(item) else { continue };
             self.telling.store(true, Ordering::Relaxed);
             select! {
@@ -190,10 +155,7 @@ impl Inner {
         let batch = match received {
             Received::Batch(batch) => batch,
             // Of accepted connections only.
-            #[cfg(feature = "web")]
-            Received::Http => return ControlFlow::Break(()),
-            #[cfg(feature = "irc")]
-            Received::Irc => return ControlFlow::Break(()),
+            Received::Http | Received::Irc => return ControlFlow::Break(()),
             Received::Closed { reason } => {
                 self.on_closed(conn, &reason);
                 return ControlFlow::Break(());

@@ -6,8 +6,6 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::keeper::is_local;
-pub use crate::compat::queries::{AskError, ask_accounts};
-pub use crate::compat::status::{query_status, query_status_of_room};
 use crate::domain::content::{
     AccountContent, ClusterStatus, MemberContent, MemberList, Naming, Position, StatusRequest,
 };
@@ -20,9 +18,6 @@ use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::system::threads::Threads;
 
-#[doc(hidden)]
-pub use crate::compat::paths::client::*;
-
 /// How often a change is tried while other changes come first.
 const OUTDATED_MAX: usize = 50;
 /// How long a server may take to answer.
@@ -30,7 +25,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why a request was not answered.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum QueryError {
+#[expect(private_interfaces, reason = "other crates only print a refusal")]
+pub enum QueryError {
     /// No server replied, or the reply was invalid.
     #[error("{0}")]
     Io(#[from] io::Error),
@@ -58,7 +54,7 @@ impl From<QueryError> for StartError {
 /// Asks the server at `address` (`host:port`) for the status of the cluster and one page of rooms. The page begins
 /// after the name `after`: empty at first, then [`ClusterStatus::next`] of the page before. A cluster with a key lists its
 /// rooms only if `tls` has it, too. Blocks for a few seconds at most.
-pub(crate) fn fetch_status(
+pub fn fetch_status(
     address: &str,
     after: &str,
     tls: Option<&ClientTls>,
@@ -69,7 +65,7 @@ pub(crate) fn fetch_status(
 }
 
 /// [`fetch_status`] with the room `room_id` only.
-pub(crate) fn fetch_status_of_room(
+pub fn fetch_status_of_room(
     address: &str,
     room_id: &str,
     tls: Option<&ClientTls>,
@@ -108,8 +104,6 @@ pub struct Operator {
     cluster: Option<ClusterName>,
     /// The position of the first try that may have made the change. All later tries keep it, so they are refused if it did.
     unanswered: Option<Position>,
-    /// Whether the change needs a server that knows restricted guests.
-    restricts: bool,
 }
 
 impl Operator {
@@ -119,13 +113,13 @@ impl Operator {
     }
 
     /// Whether a change was sent, and it is not known whether it was made.
-    pub fn is_in_doubt(&self) -> bool {
+    pub(crate) fn is_in_doubt(&self) -> bool {
         self.unanswered.is_some()
     }
 
     /// Asks the server at `address` for the members of the cluster, or to add or remove one. It answers with the resulting
     /// members. Where the cluster has a key, `tls` must have it for a change. Blocks for a few seconds at most.
-    pub(crate) fn members(
+    pub fn members(
         &mut self,
         address: &str,
         request: &MemberContent,
@@ -144,7 +138,7 @@ impl Operator {
 
     /// Asks the server at `address` to list or change accounts. If the cluster has a key, `tls` must have it, too; otherwise the
     /// server must be on this machine. Blocks for a few seconds at most.
-    pub(crate) fn accounts(
+    pub fn accounts(
         &mut self,
         address: &str,
         request: &AccountContent,
@@ -189,7 +183,6 @@ impl Operator {
         request: &AccountContent,
         tls: Option<&ClientTls>,
     ) -> Result<AccountContent, QueryError> {
-        self.restricts = true;
         let question = Message::of(Kind::Account, "").with_id("account");
         self.change(address, question.with_content(&restricted(request)), tls)
     }
@@ -231,9 +224,6 @@ impl Operator {
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
             return Err(refused("WRONG_CLUSTER", &reason));
         }
-        if self.restricts {
-            must_know_restricted(conn)?;
-        }
         let known = status.storage.map(|known| Position::Sequence(known.applied));
         question.position = self.unanswered.clone().or(known);
         let answer = exchange(conn, question);
@@ -257,22 +247,6 @@ pub(super) fn restricted(request: &AccountContent) -> serde_json::Value {
     let mut content = serde_json::json!(request);
     content["restricted"] = true.into();
     content
-}
-
-/// Why a guest is not restricted.
-pub(super) const CANNOT_RESTRICT: &str =
-    "a restricted guest needs version 0.4 on all servers, and this one is older";
-
-/// An older server would ignore the flag, and make a guest that reads all public rooms. It does not know ROSTER either.
-fn must_know_restricted(conn: &TCPConnection) -> Result<(), QueryError> {
-    conn.send(&Message::of(Kind::Roster, "").with_id("version"));
-    match wait_for(conn, Kind::Roster) {
-        Err(QueryError::Refused(it)) if it.code == "UNKNOWN_TYPE" => {
-            Err(refused("CHANGE_REFUSED", CANNOT_RESTRICT))
-        }
-        Err(QueryError::Refused(it)) if it.code == "JOIN_FIRST" => Ok(()),
-        other => other.map(drop),
-    }
 }
 
 /// Sends `question` on a new connection and waits for an answer of the same type.
@@ -410,7 +384,7 @@ mod tests {
         };
         threads.spawn("server", serve).unwrap();
         let change = AccountContent::Remove { name: "bob".parse().unwrap() };
-        let error = operator.ask_accounts(&address, &change, None).unwrap_err();
+        let error = operator.accounts(&address, &change, None).unwrap_err();
         assert!(threads.join(Duration::from_secs(10)));
         (told.recv().unwrap(), error.to_string())
     }

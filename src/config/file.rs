@@ -19,11 +19,7 @@ use crate::system::text::read_text;
 pub(crate) const FILE_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The settings in the JSON file at `path` as flags, without those that are `given` on the command line or in the environment.
-pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, String> {
-    flags_and_warnings(path, given).map(|(flags, _)| flags)
-}
-
-/// [`flags_of_file`], and the warnings about the file.
+/// Also returns the warnings about the file.
 pub(crate) fn flags_and_warnings(
     path: &Path,
     given: &ArgMatches,

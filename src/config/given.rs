@@ -42,7 +42,6 @@ impl Given {
     }
 
     /// Forgets the flags that are not `wanted`.
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
         self.0.retain(|flag, _| wanted(flag));
     }

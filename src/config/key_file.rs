@@ -16,7 +16,7 @@ use crate::error::StartError;
 use crate::system::text::read_text;
 
 /// The variable that may hold the key itself, for containers.
-pub const KEY_VARIABLE: &str = "ROUNDTABLE_KEY";
+pub(crate) const KEY_VARIABLE: &str = "ROUNDTABLE_KEY";
 /// More than a key file can hold, in bytes. A device or a log that is named by mistake is not read to its end.
 const FILE_BYTES_MAX: u64 = 1024;
 
@@ -56,7 +56,7 @@ fn read(path: &Path) -> Result<Key, StartError> {
 /// Why the key in `file` is not secret, if others on this machine may read it.
 ///
 /// This is a warning and no refusal: in a container there is nobody else, and secrets are mounted there with modes such as 0444.
-pub fn exposure(file: &Path) -> Option<String> {
+pub(crate) fn exposure(file: &Path) -> Option<String> {
     let mode = std::fs::metadata(file).as_ref().map_or(0, Metadata::mode) & 0o777;
     (mode & 0o007 != 0).then(|| {
         format!(
@@ -119,7 +119,7 @@ pub fn create_key(file: &Path) -> Result<(), StartError> {
 }
 
 /// A new key, from the system's random bytes.
-pub fn random_key() -> Result<Key, StartError> {
+pub(crate) fn random_key() -> Result<Key, StartError> {
     let mut secret = [0; SECRET_BYTES];
     getrandom::fill(&mut secret)?;
     Ok(Key::new(secret))

@@ -41,7 +41,6 @@ impl Flags {
 }
 
 /// Where a machine keeps its backups, and how it reaches the object store. `of_machine` returns its flags, which the `chat` overrides.
-#[cfg(feature = "tls")]
 pub(crate) fn backup_settings(
     of_machine: impl Fn(&str) -> Option<String>,
     chat: &Values,

@@ -179,7 +179,7 @@ pub(crate) struct ServerSettings {
 /// Settings that few clusters need to change.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Tuning")]
-pub struct Tuning {
+pub(crate) struct Tuning {
     /// Interval between heartbeats
     #[arg(long, value_name = "MS", default_value = "100", value_parser = millis(10))]
     pub heartbeat_interval_ms: u64,

@@ -91,9 +91,7 @@ impl SignOnSettings {
                 );
             }
         };
-        let problem = if !cfg!(feature = "oidc") {
-            "--oidc-issuer needs a program with the cargo feature oidc"
-        } else if !is_safe_url(&issuer) || issuer.contains("/.well-known/") {
+        let problem = if !is_safe_url(&issuer) || issuer.contains("/.well-known/") {
             "--oidc-issuer is an address with https and without /.well-known/, such as https://id.example.org/realms/team"
         } else if allows_nobody {
             "say who may sign on, with --oidc-groups or --oidc-domains"

@@ -121,9 +121,6 @@ impl StoreSettings {
 
     /// Reads the credentials. Sends nothing: a server must start while the store is down.
     pub(crate) fn open(&self) -> Result<Stores, StartError> {
-        if self.are_used() && !cfg!(feature = "web") {
-            return usage("--files-at and --backup-to need a program with the feature web".into());
-        }
         let to = self.backup_to.as_ref().map(|place| self.bucket.open(place)).transpose()?;
         let files = self.bucket.files()?;
         Ok(Stores {
@@ -138,7 +135,6 @@ impl StoreSettings {
     }
 }
 
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 impl BucketSettings {
     pub(crate) fn has_endpoint(&self) -> bool {
         self.s3_endpoint.is_some()
@@ -158,11 +154,9 @@ impl BucketSettings {
 
     pub(crate) fn open(&self, place: &Place) -> Result<Arc<dyn Objects>, StartError> {
         match place {
-            #[cfg(feature = "replicated-log")]
             Place::Folder(path) => {
                 Ok(Arc::new(crate::storage::objects::folder::Folder(path.clone())))
             }
-            #[cfg(feature = "s3")]
             Place::Bucket { name, prefix } => {
                 use crate::storage::objects::bucket::Keys;
                 let of_chat = self.credentials_of_chat.as_ref().map(|it| Keys::Text(&it.0));
@@ -183,8 +177,6 @@ impl BucketSettings {
                 let bucket = crate::storage::objects::bucket::Bucket::new(&store, name, prefix);
                 Ok(Arc::new(bucket.map_err(StartError::Usage)?))
             }
-            #[cfg(not(feature = "s3"))]
-            _ => usage("this program was built without the feature s3".into()),
         }
     }
 }

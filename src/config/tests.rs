@@ -7,7 +7,6 @@ use crate::server::Design;
 use crate::server::election::ElectionKind;
 
 mod as_typed;
-mod old;
 
 /// The settings that `words` say on the command line.
 fn said(words: &str) -> Result<ServerSettings, StartError> {
@@ -34,7 +33,7 @@ fn refusal(words: &str) -> String {
 fn file(text: impl AsRef<[u8]>) -> (tempfile::TempDir, PathBuf) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("settings.json");
-    std::fs::write(&path, text).unwrap();
+    fs::write(&path, text).unwrap();
     (dir, path)
 }
 

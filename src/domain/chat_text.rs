@@ -23,7 +23,7 @@ const TAGS_MAX: usize = 32;
 
 /// What a text is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum TextKind {
+pub(crate) enum TextKind {
     /// Something that the sender says.
     #[default]
     Words,
@@ -46,7 +46,7 @@ const KINDS: [(&str, TextKind); 4] = [
 
 /// The parts of a text.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ChatText<'a> {
+pub(crate) struct ChatText<'a> {
     /// The tags of an IRC client, separated by `;`, with escaped values.
     pub tags: &'a str,
     /// What `text` is.
@@ -66,18 +66,18 @@ impl<'a> ChatText<'a> {
     pub(crate) const PREVIEW: &'static str = "+roundtable/preview=";
 
     /// A text of this kind, without tags.
-    pub fn new(kind: TextKind, text: &'a str) -> Self {
+    pub(crate) fn new(kind: TextKind, text: &'a str) -> Self {
         Self { kind, text, tags: "" }
     }
 
     /// The content of a CHAT that says what its sender does.
-    pub fn action_of(does: &'a str) -> String {
+    pub(crate) fn action_of(does: &'a str) -> String {
         Self::new(TextKind::Action, does).to_string()
     }
 
     /// The parts of `text`, the content of a CHAT.
     #[inline]
-    pub fn parse(text: &'a str) -> Self {
+    pub(crate) fn parse(text: &'a str) -> Self {
         // Each message is parsed several times, and `strip_prefix` would call `memcmp` for this one byte.
         let mut chars = text.chars();
         if chars.next() != Some(SPECIAL) {
@@ -142,7 +142,7 @@ impl<'a> ChatText<'a> {
     }
 
     /// The valid tags that a client may pass on to others: name and escaped value.
-    pub fn client_tags(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(crate) fn client_tags(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let is_valid = |text: &str| !text.chars().any(|c| c == ' ' || c.is_control());
         let is_passed_on =
             |tag: &&str| !tag.starts_with(Self::PANEL) && !tag.starts_with(Self::PREVIEW);
@@ -158,20 +158,20 @@ impl<'a> ChatText<'a> {
     }
 
     /// The index of the message to which this text replies. Tags without a text, such as a reaction, are no reply.
-    pub fn reply_to(&self) -> Option<u64> {
+    pub(crate) fn reply_to(&self) -> Option<u64> {
         let mut tags = self.if_tagged()?.client_tags().filter(|_| !self.text.is_empty());
         tags.find(|(name, _)| matches!(*name, "+draft/reply" | "+reply"))?.1.parse().ok()
     }
 
     /// The numbers of the files that it shares.
-    pub fn files(&self) -> Vec<u64> {
+    pub(crate) fn files(&self) -> Vec<u64> {
         let Some(tagged) = self.if_tagged() else { return Vec::new() };
         let tags = tagged.client_tags().filter(|(name, _)| *name == "+roundtable/files");
         tags.flat_map(|(_, list)| list.split(',')).filter_map(|it| it.parse().ok()).collect()
     }
 
     /// What the sender does, if it says nothing.
-    pub fn action(&self) -> Option<Cow<'a, str>> {
+    pub(crate) fn action(&self) -> Option<Cow<'a, str>> {
         let is_reaction = |tag: &(&str, &str)| matches!(tag.0, "+draft/react" | "+react");
         Some(match self.kind {
             TextKind::Action => self.text.into(),

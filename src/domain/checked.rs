@@ -23,7 +23,7 @@ use super::ids::renewed_id;
 pub const NUMBER_MAX: u64 = 1 << 53;
 
 /// Every message is shorter than this, in bytes. So its length prefix starts with a zero byte, and the log can read its line.
-pub const MESSAGE_BYTES_LIMIT: usize = 16 << 20;
+pub(crate) const MESSAGE_BYTES_LIMIT: usize = 16 << 20;
 
 /// The longest address, in bytes: a host name has 253 at most.
 const ADDRESS_BYTES_MAX: usize = 255;
@@ -35,7 +35,7 @@ const SESSION_BYTES_MAX: usize = 64;
 const MESSAGE_ID_BYTES_MAX: usize = 128;
 
 /// Says why `text` cannot be the id of a node or the name of a cluster; `None` when it can.
-pub fn id_fault(text: &str) -> Option<String> {
+pub(crate) fn id_fault(text: &str) -> Option<String> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     if text.is_empty() {
         Some("is empty".into())
@@ -51,7 +51,7 @@ pub fn id_fault(text: &str) -> Option<String> {
 }
 
 /// Says why `text` cannot be a message id; `None` when it can.
-pub fn message_id_fault(text: &str) -> Option<String> {
+pub(crate) fn message_id_fault(text: &str) -> Option<String> {
     printable_fault(text, MESSAGE_ID_BYTES_MAX)
 }
 
@@ -246,7 +246,7 @@ pub(super) fn session<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Stri
 }
 
 /// Parses JSON from outside, and refuses numbers above [`NUMBER_MAX`].
-pub fn from_json<'a, T: Deserialize<'a>>(json: &'a [u8]) -> serde_json::Result<T> {
+pub(crate) fn from_json<'a, T: Deserialize<'a>>(json: &'a [u8]) -> serde_json::Result<T> {
     check_numbers(json).map_err(Error::custom)?;
     match str::from_utf8(json) {
         // UTF-8 is checked once, instead of once per string.

@@ -17,32 +17,26 @@ use super::vector_clock::VectorClock;
 
 mod account;
 mod account_rooms;
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod ancestry;
-#[cfg(feature = "import")]
 pub(crate) mod archive;
 pub(crate) mod audit;
 pub(crate) mod bots;
 pub(crate) mod certificate;
 mod chat_store;
 mod cluster;
-#[cfg_attr(not(feature = "slack"), allow(dead_code))]
 pub(crate) mod controls;
 mod election;
 pub(crate) mod enrolment;
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod extras;
 mod file;
 mod held_back;
 pub(crate) mod home;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod import;
 mod limits;
 mod link;
 #[cfg_attr(not(feature = "previews"), allow(dead_code))]
 pub(crate) mod link_preview;
 pub(crate) mod login;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod machines;
 pub(crate) mod mail;
 mod member;
@@ -55,7 +49,6 @@ pub(crate) mod plan;
 pub(crate) mod poll;
 mod push;
 pub(crate) mod quiet;
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod quotation;
 pub(crate) mod reach;
 pub(crate) mod repeat;
@@ -67,56 +60,53 @@ mod search;
 pub(crate) mod settings;
 pub(crate) mod sites;
 mod status;
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 pub(crate) mod timer;
 pub(crate) mod upgrade;
 mod user;
 
-pub use crate::compat::message::search_frame;
-pub use crate::compat::status::Status;
-pub use account::{
-    AccessChange, AccountContent, AccountStatus, NewLogin, NewToken, Role, TokenStatus,
+pub use account::{AccessChange, AccountContent, NewLogin, NewToken, Role};
+pub(crate) use account::{AccountStatus, TokenStatus};
+pub use account_rooms::{Create, Follow, Invite, ReadThread};
+pub(crate) use account_rooms::{
+    InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, Reason, RoomList, UnreadThread,
 };
-pub use account_rooms::{
-    Create, Follow, InboxItem, InboxPage, InboxRequest, Invite, ListedRoom, Notify, ReadThread,
-    Reason, RoomList, UnreadThread,
-};
-#[cfg(feature = "replicated-log")]
 pub(crate) use chat_store::is_authenticated;
-pub use chat_store::{
-    Connection, Deletion, HistoryPage, HistoryRequest, HistoryStart, Registration, RoomStatistics,
-    Statistics, StorageStatus, TermStart,
-};
-pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, OrderStatus, Release};
+pub use chat_store::{Connection, Deletion, HistoryPage, Registration, StorageStatus};
+pub(crate) use chat_store::{HistoryRequest, HistoryStart, RoomStatistics, Statistics, TermStart};
+pub(crate) use cluster::{DiskMark, JoinAck, MembersContent};
+pub use cluster::{Join, Member, Members, OrderStatus, Release};
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
-pub use file::{FileHash, FileNumber, FilePath, FileSynced, SharedFile, Upload, media_of};
+pub(crate) use file::{FileHash, FileNumber, FilePath, SharedFile, media_of};
+pub use file::{FileSynced, Upload};
 pub use held_back::HeldBack;
-pub use limits::{Limit, Limits};
-pub use link::{ClusterIds, Heartbeat, Hello};
-pub use member::{
-    Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, UNANSWERED,
-};
-pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Person};
-#[cfg(feature = "replicated-log")]
+pub(crate) use limits::{Limit, Limits};
+pub(crate) use link::ClusterIds;
+pub use link::{Heartbeat, Hello};
+pub(crate) use member::{Arrival, MemberStatus, OUTDATED, UNANSWERED};
+pub use member::{MemberContent, MemberList, MemberRole};
+pub(crate) use people::{Device, Devices, Naming, OwnLogin, PeopleRequest};
+pub use people::{People, Person};
 pub(crate) use push::Notification;
-pub use push::{Push, Subscription};
-pub use revision::{Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
+pub use push::Push;
+pub(crate) use push::Subscription;
+pub use revision::{Cause, Edit, React, Reaction, Typing, Update};
+pub(crate) use revision::{ThreadRequest, emoji_of};
 pub(crate) use room::ReadPosition;
-#[cfg(feature = "replicated-log")]
 pub(crate) use room::TOPIC_BYTES_MAX;
-pub use room::{
-    Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
-    TopicChange,
-};
-pub use rule::{RULE_BYTES_MAX, Rule, matches_mask};
-pub use search::{SearchPage, SearchRequest};
+pub use room::{Away, JoinRoom, Joined, Kick, Mode, ModeChange, Rename, Topic};
+pub(crate) use room::{Entrance, NewName, ReadMarker, TopicChange};
+pub use rule::Rule;
+pub(crate) use rule::{RULE_BYTES_MAX, matches_mask};
+pub use search::SearchPage;
+pub(crate) use search::SearchRequest;
+pub use status::ClusterStatus;
+pub(crate) use status::PushStatus;
 pub(in crate::domain) use status::is_zero;
-pub(crate) use status::{ClusterStatus, PushStatus};
-pub use status::{
-    Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, StatusRequest, TimeState,
-};
-pub use user::{Accepts, ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest, Visits};
+pub(crate) use status::{Lateness, LoginStatus, StatusRequest};
+pub use status::{Liveness, RoomStatus, ServerStatus, TimeState};
+pub(crate) use user::{Accepts, ClientHeartbeat, UserStatus, UsersRequest};
 pub(crate) use user::{Entrant, Wishes};
+pub use user::{Leave, Profile, Users};
 
 /// How far a session has read a room. Opaque to clients: they send it back as `content.after`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -178,7 +168,7 @@ impl fmt::Debug for ClientJoin {
 /// ACK of CLIENT_JOIN: the server, and the other servers that the client could use.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(Default))]
-pub struct Welcome {
+pub(crate) struct Welcome {
     /// The cluster's name.
     pub cluster: ClusterName,
     /// The cluster's design, such as `ring`.
@@ -355,7 +345,7 @@ pub struct Presence {
 /// ACK between servers: how many of the receiver's own messages the sender has. One ACK covers all rooms, because a step
 /// may deliver in hundreds of them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Held {
+pub(crate) struct Held {
     /// The receiver's incarnation that stamped the messages.
     pub origin: Incarnation,
     /// The rooms whose counts changed.
@@ -364,7 +354,7 @@ pub struct Held {
 
 /// How many messages of another server a server has in one room.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct HeldCount {
+pub(crate) struct HeldCount {
     /// The last one that it has delivered.
     pub held: u64,
     /// The last one that is on its disk.
@@ -375,7 +365,7 @@ pub struct HeldCount {
 /// its messages stay raw.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum SyncContent {
+pub(crate) enum SyncContent {
     /// How far the sender is with these rooms.
     Clocks {
         /// The rooms.
@@ -409,7 +399,7 @@ pub enum SyncContent {
 /// How far a replica is with a room.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field on the wire")]
-pub struct RoomClock {
+pub(crate) struct RoomClock {
     /// The messages that it has delivered.
     pub held: VectorClock,
     /// The messages that are on its disk.
@@ -433,7 +423,7 @@ pub struct RoomClock {
 
 /// One session in [`SyncContent::Presence`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct SessionPresence {
+pub(crate) struct SessionPresence {
     /// The user's name.
     pub user: String,
     /// See [`Presence::epoch`].

@@ -40,7 +40,6 @@ pub(crate) fn as_reaction(typed: &str) -> Option<String> {
 }
 
 /// The name between the colons that `text` begins with.
-#[cfg(feature = "import")]
 pub(crate) fn name_at(text: &str) -> Option<&str> {
     let rest = text.strip_prefix(':')?;
     let (name, _) = rest[..rest.floor_char_boundary(NAME_BYTES_MAX + 1)].split_once(':')?;
@@ -48,7 +47,6 @@ pub(crate) fn name_at(text: &str) -> Option<&str> {
 }
 
 /// Whether a reader takes a `:name:` that follows `before` for an emoji. Within `12:30:45`, `fe80::a:1` or a link nobody does.
-#[cfg_attr(not(feature = "web"), allow(dead_code))]
 pub(crate) fn may_follow(before: &str) -> bool {
     let near = &before[before.ceil_char_boundary(before.len().saturating_sub(ADDRESS_BYTES_MAX))..];
     let word = near

@@ -3,17 +3,12 @@
 //! `foldhash` has a random seed too, but a patient client may find keys that collide. So use these only for keys that clients cannot choose, such as
 //! the ids of sessions, or for small tables. Their order differs from run to run: never let it show.
 
-#![cfg_attr(
-    feature = "replicated-log",
-    expect(clippy::disallowed_types, reason = "see the module")
-)]
+#![expect(clippy::disallowed_types, reason = "see the module")]
 
 pub(crate) use foldhash::fast::RandomState as FastHash;
 
 /// A map with [`FastHash`].
-#[cfg(feature = "replicated-log")]
 pub(crate) type FastMap<K, V> = std::collections::HashMap<K, V, FastHash>;
 
 /// A set with [`FastHash`].
-#[cfg(feature = "replicated-log")]
 pub(crate) type FastSet<K> = std::collections::HashSet<K, FastHash>;

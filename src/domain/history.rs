@@ -41,7 +41,7 @@ mod texts;
 const COMPARED_BYTES_MAX: usize = 1024;
 
 /// The most memory that the index needs for a message, in bytes.
-pub const INDEX_BYTES: u64 = 48;
+pub(crate) const INDEX_BYTES: u64 = 48;
 
 /// The hash of a message that has no key.
 const NO_KEY: u64 = 0;
@@ -107,12 +107,12 @@ impl<'a> MessageSummary<'a> {
 }
 
 /// The checksum of the JSON of a content.
-pub fn checksum(json: &[u8]) -> u32 {
+pub(crate) fn checksum(json: &[u8]) -> u32 {
     crc32fast::hash(json)
 }
 
 /// The checksum of the JSON that `content` has in the log.
-pub fn checksum_of(content: &Content) -> u32 {
+pub(crate) fn checksum_of(content: &Content) -> u32 {
     if content.is_empty() {
         return checksum(&[]);
     }
@@ -132,7 +132,7 @@ impl History {
     }
 
     /// How many messages are visible to members: those delivered, without repeats.
-    pub fn shown_count(&self) -> usize {
+    pub(crate) fn shown_count(&self) -> usize {
         self.keys.len()
     }
 
@@ -153,13 +153,13 @@ impl History {
 
     /// The part of the message at `place` that members see, and its timestamp; for [`push_delivered`](super::stamped_chat::push_delivered).
     /// `None` once it was [`shown`](Self::shown).
-    pub fn to_show(&self, place: usize) -> Option<(&[u8], Option<u64>)> {
+    pub(crate) fn to_show(&self, place: usize) -> Option<(&[u8], Option<u64>)> {
         let fresh = self.fresh_at(place)?;
         Some((self.json_at(place)?.get(..fresh.shown_bytes)?, fresh.timestamp))
     }
 
     /// The index of the first message in memory; all later ones are in memory, too.
-    pub fn first_in_memory(&self) -> usize {
+    pub(crate) fn first_in_memory(&self) -> usize {
         self.len() - self.tail.len()
     }
 
@@ -208,12 +208,12 @@ impl History {
 
     /// How many messages of the log were left out, because messages that they causally depend on are missing before them. No server could
     /// deliver them. If the clock counted them, no other server could ever reach it.
-    pub fn orphans(&self) -> usize {
+    pub(crate) fn orphans(&self) -> usize {
         self.orphans
     }
 
     /// The sum of the checksums of all contents. Servers that delivered the same messages, in any order, have the same sum.
-    pub fn checksum(&self) -> u32 {
+    pub(crate) fn checksum(&self) -> u32 {
         self.checksum
     }
 
@@ -244,7 +244,7 @@ impl History {
     }
 
     /// How many messages of `origin` were delivered.
-    pub fn count_of(&self, origin: &Incarnation) -> u64 {
+    pub(crate) fn count_of(&self, origin: &Incarnation) -> u64 {
         let number = self.numbers.get(origin);
         number.map_or(0, |number| self.by_origin[usize::from(*number)].len() as u64)
     }
@@ -275,12 +275,12 @@ impl History {
     }
 
     /// The log record of the message at `place`.
-    pub fn record_of(&self, place: usize) -> Option<u64> {
+    pub(crate) fn record_of(&self, place: usize) -> Option<u64> {
         self.records.get(place)
     }
 
     /// The index of the message in the log record `record`.
-    pub fn place_of_record(&self, record: u64) -> Option<usize> {
+    pub(crate) fn place_of_record(&self, record: u64) -> Option<usize> {
         let place = self.records.rank(record);
         (self.records.get(place) == Some(record)).then_some(place)
     }
@@ -298,7 +298,7 @@ impl History {
     }
 
     /// The stamp of the message at `place`, which must exist.
-    pub fn stamp_at(&self, place: usize) -> (&Incarnation, u64) {
+    pub(crate) fn stamp_at(&self, place: usize) -> (&Incarnation, u64) {
         let number = usize::from(self.origins[place]);
         let count = match self.fresh_at(place) {
             Some(fresh) => fresh.count,
@@ -308,7 +308,7 @@ impl History {
     }
 
     /// The last stamp of each origin among the messages at `places`.
-    pub fn last_stamps(&self, places: Range<usize>) -> Vec<(&Incarnation, u64)> {
+    pub(crate) fn last_stamps(&self, places: Range<usize>) -> Vec<(&Incarnation, u64)> {
         let mut numbers: Vec<u16> = Vec::new();
         let mut stamps = Vec::new();
         for place in places.rev() {
@@ -322,14 +322,14 @@ impl History {
     }
 
     /// The index of the `count`-th message of `origin`.
-    pub fn place_of_stamp(&self, origin: &Incarnation, count: u64) -> Option<usize> {
+    pub(crate) fn place_of_stamp(&self, origin: &Incarnation, count: u64) -> Option<usize> {
         let places = &self.by_origin[usize::from(*self.numbers.get(origin)?)];
         let place = places.get(usize::try_from(count.checked_sub(1)?).ok()?)?;
         usize::try_from(place).ok()
     }
 
     /// The index of the first message that `have` does not count; the length if it counts all.
-    pub fn first_beyond(&self, have: &VectorClock) -> usize {
+    pub(crate) fn first_beyond(&self, have: &VectorClock) -> usize {
         let next = self
             .names
             .iter()
@@ -338,7 +338,7 @@ impl History {
     }
 
     /// The clock that counts the messages before `place`.
-    pub fn clock_before(&self, place: usize) -> VectorClock {
+    pub(crate) fn clock_before(&self, place: usize) -> VectorClock {
         let mut clock = VectorClock::new();
         for (origin, places) in self.names.iter().zip(&self.by_origin) {
             clock.raise(origin, places.rank(place as u64) as u64);
@@ -373,7 +373,7 @@ impl History {
     }
 
     /// All indexes of the message at `place`: that of the original, then those of its repeats.
-    pub fn places_of_same(&self, place: usize) -> impl Iterator<Item = usize> {
+    pub(crate) fn places_of_same(&self, place: usize) -> impl Iterator<Item = usize> {
         let first = self.repeats.get(&place).copied().unwrap_or(place);
         let repeats = self.repeated.get(&first).map(|places| &places[1..]);
         std::iter::once(first).chain(repeats.into_iter().flatten().copied())
@@ -381,7 +381,7 @@ impl History {
 
     /// The index of the text to show at `place`: among a message and its repeats, the one with the least stamp. Servers can receive them in
     /// different orders, and a client may have sent different texts under one id. This choice is the same everywhere.
-    pub fn place_of_text(&self, place: usize) -> usize {
+    pub(crate) fn place_of_text(&self, place: usize) -> usize {
         let same = self.repeated.get(&place).into_iter().flatten().copied();
         same.min_by_key(|place| self.stamp_at(*place)).unwrap_or(place)
     }
@@ -392,7 +392,7 @@ impl History {
     }
 
     /// The index from which on there are `limit` messages before `end`, without repeats; 0 if there are fewer.
-    pub fn last_before(&self, end: usize, limit: usize) -> usize {
+    pub(crate) fn last_before(&self, end: usize, limit: usize) -> usize {
         let mut first = end.saturating_sub(limit);
         for (repeat, _) in self.repeats.range(..end).rev() {
             if *repeat < first || first == 0 {
@@ -404,7 +404,7 @@ impl History {
     }
 
     /// How many messages from `first` to before `end` to show to a member who has already seen everything that `after` counts.
-    pub fn count_beyond(&self, first: usize, end: usize, after: &VectorClock) -> usize {
+    pub(crate) fn count_beyond(&self, first: usize, end: usize, after: &VectorClock) -> usize {
         let mut count = 0;
         for (origin, places) in self.names.iter().zip(&self.by_origin) {
             let seen = usize::try_from(after.get(origin)).unwrap_or(usize::MAX);

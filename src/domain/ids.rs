@@ -16,14 +16,16 @@ mod conversation;
 mod name;
 mod old;
 
-pub use conversation::{conversation, partner, partners};
-pub use name::{Name, NameFault};
-pub use old::renewed;
+pub(crate) use conversation::partner;
+pub use conversation::{conversation, partners};
+pub use name::Name;
+pub(crate) use name::NameFault;
+pub(crate) use old::renewed;
 use old::renewed_incarnation;
 pub(crate) use old::{Named, renewed_id};
 
 /// Longest name of a node, a room or a user, in characters.
-pub const NAME_CHARS_MAX: usize = 64;
+pub(crate) const NAME_CHARS_MAX: usize = 64;
 
 /// Says why `name` cannot name a node, a room or a user; `None` when it can.
 ///

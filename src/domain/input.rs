@@ -6,13 +6,11 @@
 //! Must not know: the wire. What programs send each other is checked strictly, in [`checked`](super::checked).
 
 pub(crate) mod address;
-#[cfg(feature = "web")]
 pub(crate) mod json;
 pub(crate) mod language;
 pub(crate) mod moment;
 pub(crate) mod name;
 pub(crate) mod quantity;
-#[cfg_attr(not(feature = "s3"), allow(dead_code, reason = "only stores have three keys"))]
 pub(crate) mod secret_file;
 
 pub use quantity::duration;

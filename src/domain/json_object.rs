@@ -66,7 +66,7 @@ impl<'a> JsonObject<'a> {
 }
 
 /// Appends `text` as a JSON string. Most texts are long and need no escape; the compiler vectorises this check.
-pub fn push_text(text: &str, out: &mut Vec<u8>) {
+pub(crate) fn push_text(text: &str, out: &mut Vec<u8>) {
     let is_escaped = |byte| byte < b' ' || byte == b'"' || byte == b'\\';
     if text.bytes().fold(false, |any, byte| any | is_escaped(byte)) {
         return push_json(&text, out);
@@ -77,7 +77,7 @@ pub fn push_text(text: &str, out: &mut Vec<u8>) {
 }
 
 /// Appends the JSON of `value`, which always serialises.
-pub fn push_json(value: &impl Serialize, out: &mut Vec<u8>) {
+pub(crate) fn push_json(value: &impl Serialize, out: &mut Vec<u8>) {
     // Writing to a vector cannot fail.
     serde_json::to_writer(out, value).expect("a part of a message serialises");
 }

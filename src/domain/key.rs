@@ -21,7 +21,7 @@ use sha2::Sha256;
 /// The prefix of a key file. Another version would have another format.
 pub(crate) const PREFIX: &str = "roundtable-key-1-";
 /// The length of the secret, in bytes: that of the hash. A longer one would not be stronger.
-pub const SECRET_BYTES: usize = 32;
+pub(crate) const SECRET_BYTES: usize = 32;
 const CHECKSUM_BYTES: usize = 4;
 
 /// The secret of a cluster. It is never printed by `Debug`.
@@ -41,7 +41,7 @@ impl Key {
     }
 
     /// Derives the sub-key for the use that `label` names. It reveals nothing about the secret or other sub-keys.
-    pub fn derive(&self, label: &str) -> [u8; 32] {
+    pub(crate) fn derive(&self, label: &str) -> [u8; 32] {
         mac(&self.0, &[label.as_bytes(), &[1]]).finalize().into_bytes().into()
     }
 
@@ -51,7 +51,7 @@ impl Key {
     }
 
     /// Whether `text` is the [shared password](Self::shared_password). The time taken does not depend on how much of it is right.
-    pub fn is_shared_password(&self, text: &str) -> bool {
+    pub(crate) fn is_shared_password(&self, text: &str) -> bool {
         self.verify(
             "equal",
             super::secret::normal_password(text).as_bytes(),
@@ -61,7 +61,7 @@ impl Key {
 
     /// Returns 64 hexadecimal digits that prove that the sender of `bytes` knows the key. `label` names the use; a seal is not valid for
     /// another one.
-    pub fn seal(&self, label: &str, bytes: &[u8]) -> String {
+    pub(crate) fn seal(&self, label: &str, bytes: &[u8]) -> String {
         hex::encode(mac(&self.derive(label), &[bytes]).finalize().into_bytes())
     }
 

@@ -27,7 +27,6 @@ impl KeyedId {
     }
 
     /// The id that ends with `rest`.
-    #[cfg(feature = "web")]
     pub(crate) fn with(self, rest: &str) -> String {
         format!("{PREFIX}{}.{}.{rest}", hex::encode(self.key), hex::encode(self.message))
     }

@@ -9,14 +9,11 @@
 
 mod atoms;
 mod marks;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod plain;
 
-#[cfg(feature = "web")]
 pub(crate) use atoms::atoms;
 pub(crate) use atoms::{Atom, AtomKind, atoms_with, displayed_atoms};
 pub(crate) use marks::{Role, marks};
-#[cfg(feature = "web")]
 pub(crate) use marks::{Sides, is_in_word, is_words};
 
 /// Stands for each byte of an atom.
@@ -54,7 +51,6 @@ pub(crate) fn is_pasted(text: &str) -> bool {
 }
 
 /// `text` with the backslashes that keep its styles, code, labels and headings as they were typed.
-#[cfg(feature = "web")]
 pub(crate) fn escaped(text: &str) -> String {
     let atoms = atoms::scan(text, atoms::Rules::Labels, |_| false, |_| None);
     let marked =

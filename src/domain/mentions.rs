@@ -6,7 +6,6 @@
 //! ```
 
 pub(crate) mod exact;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod old;
 
 use std::cell::RefCell;
@@ -17,9 +16,9 @@ use super::letters::is_letter;
 use super::markup::atoms_with;
 
 /// Mentions the accounts that follow the room.
-pub const CHANNEL: &str = "channel";
+pub(crate) const CHANNEL: &str = "channel";
 /// Mentions the accounts that are in the room now.
-pub const HERE: &str = "here";
+pub(crate) const HERE: &str = "here";
 
 /// Only this many bytes of a text are looked at.
 pub(crate) const TEXT_BYTES_MAX: usize = 64 * 1024;
@@ -45,7 +44,6 @@ pub fn mentions(text: &str) -> Vec<String> {
 }
 
 /// The names in `text` that are [`CHANNEL`], [`HERE`], or of which `is_known` says so. Each `@` means at most one.
-#[cfg(any(test, feature = "replicated-log"))]
 pub(crate) fn known_mentions(text: &str, is_known: impl Fn(&str) -> bool) -> Vec<String> {
     shown_mentions(text, is_known, |_| None)
 }

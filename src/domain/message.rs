@@ -29,7 +29,6 @@ mod json;
 pub(crate) mod kind;
 mod message_type;
 
-pub use crate::compat::message::TeamType;
 pub use kind::Kind;
 pub use message_type::MessageType;
 
@@ -65,7 +64,7 @@ impl fmt::Debug for Content {
 }
 
 /// The text of `frame` for a trace, unless it may contain a password or a secret.
-pub fn without_secrets(frame: &str) -> &str {
+pub(crate) fn without_secrets(frame: &str) -> &str {
     if has_secret(frame) { "(hidden: it may contain a password or a secret)" } else { frame }
 }
 
@@ -235,7 +234,7 @@ impl Message {
     }
 
     /// The name of the type on the wire.
-    pub fn type_name(&self) -> &'static str {
+    pub(crate) fn type_name(&self) -> &'static str {
         self.kind().as_str()
     }
 
@@ -305,14 +304,14 @@ impl Message {
     }
 
     /// The stamp of a CHAT: its origin, and its number among that origin's messages. `None` if it is not stamped.
-    pub fn stamp(&self) -> Option<(&Incarnation, u64)> {
+    pub(crate) fn stamp(&self) -> Option<(&Incarnation, u64)> {
         let origin = self.origin.as_ref()?;
         let count = self.vector_clock.as_ref()?.get(origin);
         (count > 0).then_some((origin, count))
     }
 
     /// The key that identifies duplicates: `(session, message_id)`.
-    pub fn duplicate_key(&self) -> Option<(&str, &str)> {
+    pub(crate) fn duplicate_key(&self) -> Option<(&str, &str)> {
         Some((self.session.as_deref()?, &self.message_id))
     }
 }
@@ -338,7 +337,7 @@ impl Outline<'_> {
 
 /// Refuses a client's frame that is long although its content is not. The other fields are short names, or are only for servers. A long
 /// clock takes twelve times its length in memory.
-pub fn check_envelope(frame: &[u8]) -> Result<(), RequestError> {
+pub(crate) fn check_envelope(frame: &[u8]) -> Result<(), RequestError> {
     /// The most bytes besides the content.
     const BYTES_MAX: usize = 4096;
     if frame.len() <= BYTES_MAX {
@@ -465,7 +464,7 @@ mod tests {
 
     #[test]
     fn every_type_has_the_name_that_serde_gives_it() {
-        for message_type in MessageType::ALL {
+        for message_type in <MessageType as strum::VariantArray>::VARIANTS {
             let quoted = serde_json::to_string(&message_type).unwrap();
             assert_eq!(quoted, format!("\"{message_type}\""));
         }

@@ -11,14 +11,13 @@ pub mod checked;
 pub mod cluster_id;
 pub mod ids;
 pub mod key;
-pub mod sealed;
+pub(crate) mod sealed;
 pub mod vector_clock;
 pub(crate) mod webhook;
 
 pub mod chat;
 mod chat_text;
 pub(crate) mod emoji;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod excluded;
 pub(crate) mod formatting;
 pub(crate) mod host_name;
@@ -27,7 +26,6 @@ pub(crate) mod letters;
 pub(crate) mod markup;
 pub mod mentions;
 pub mod message;
-#[cfg(feature = "import")]
 pub(crate) mod message_link;
 pub(crate) mod shown_names;
 pub(crate) mod sight;
@@ -43,14 +41,13 @@ pub mod raft_content;
 pub(crate) mod refusal;
 pub(crate) mod refusal_text;
 pub(crate) mod request_checks;
-pub mod request_error;
+pub(crate) mod request_error;
 pub mod secret;
 mod server_state;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod ticket;
 pub mod token;
 
-pub mod hold_back;
+pub(crate) mod hold_back;
 
 pub(crate) mod columns;
 
@@ -60,31 +57,32 @@ pub mod timestamp;
 pub mod room;
 
 pub(crate) mod fast_map;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod hash;
 mod json_object;
 pub mod stamped_chat;
 
-pub(crate) mod input;
-pub(crate) mod visible;
+pub mod input;
+pub mod visible;
 pub(crate) mod wire;
 
 pub use chain_head::ChainHead;
 pub use chat::Chat;
-pub use chat_text::{ChatText, TextKind};
-pub use checked::{Address, ClusterName};
+pub(crate) use chat_text::{ChatText, TextKind};
+pub use checked::Address;
+pub(crate) use checked::ClusterName;
 pub use cluster_id::ClusterId;
 pub use entry::{Entry, Index};
-pub use history::{History, MessageSummary};
+pub use history::History;
 pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
-pub use message::{Content, Frame, Kind, Message, MessageType, TeamType};
+pub use message::{Content, Frame, Kind, Message, MessageType};
 pub(crate) use refusal::{Cause, ErrorReply, RefusedRequest};
 pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;
 pub use server_state::ServerState;
 pub use stamped_chat::{StampedChat, WrittenChat};
-pub use token::{Token, TokenId};
+pub use token::Token;
+pub(crate) use token::TokenId;
 pub use vector_clock::VectorClock;

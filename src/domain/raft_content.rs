@@ -250,7 +250,7 @@ pub struct Learner {
 
 impl Configuration {
     /// The disk of a voter or learner.
-    pub fn disk_of(&self, node_id: &NodeId) -> Option<&str> {
+    pub(crate) fn disk_of(&self, node_id: &NodeId) -> Option<&str> {
         let learner = || self.learners.get(node_id).map(|learner| learner.disk.as_str());
         self.voters.get(node_id).map(String::as_str).or_else(learner)
     }
@@ -261,7 +261,7 @@ impl Configuration {
     }
 
     /// Whether the voters for which `says_yes` holds are a majority. There is no majority without voters.
-    pub fn is_majority(&self, says_yes: impl Fn(&NodeId) -> bool) -> bool {
+    pub(crate) fn is_majority(&self, says_yes: impl Fn(&NodeId) -> bool) -> bool {
         let yes = self.voters.keys().filter(|node_id| says_yes(node_id)).count();
         2 * yes > self.voters.len()
     }

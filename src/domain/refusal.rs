@@ -1,6 +1,6 @@
 //! A refusal with its typed cause. Programs act on the code and the [`Cause`]; the reason is only for people.
 //!
-//! [`RequestError`] and [`ErrorContent`] are released and cannot grow. So a server keeps the cause beside the error in a [`RefusedRequest`],
+//! A server keeps the cause beside the error in a [`RefusedRequest`],
 //! and sends an [`ErrorReply`].
 
 use std::fmt;
@@ -58,28 +58,6 @@ pub(crate) enum Cause {
     #[default]
     #[serde(other)]
     Other,
-}
-
-/// The phrases by which servers up to version 0.6 are understood. These servers never change, so neither does this table.
-const PHRASES_OF_OLDER_SERVERS: [(&str, Cause); 8] = [
-    ("another change came after this request was made", Cause::Outdated),
-    ("the leader changed before it answered", Cause::Unanswered),
-    ("is not connected to the leader", Cause::NotConnected),
-    ("that site is still heard", Cause::SiteStillHeard),
-    ("it has no --backup-to", Cause::NoBackupPlace),
-    ("this server was removed from the cluster", Cause::Removed),
-    ("no majority: ", Cause::NoMajority),
-    ("start the right one with --recover", Cause::LogsContradict),
-];
-
-impl Cause {
-    /// The cause that a server has `sent` with `reason`. Only an older server sends none, and only then do its words count.
-    pub(crate) fn received(sent: Option<Self>, reason: &str) -> Self {
-        sent.unwrap_or_else(|| {
-            let known = PHRASES_OF_OLDER_SERVERS.iter().find(|(phrase, _)| reason.contains(phrase));
-            known.map_or(Self::Other, |(_, cause)| *cause)
-        })
-    }
 }
 
 /// A refused request, at the server that refuses it.
@@ -165,7 +143,7 @@ impl RefusedRequest {
                 RequestError::TooManyLogins { seconds, .. } => Some(seconds),
                 _ => None,
             },
-            cause: Some(self.cause),
+            cause: self.cause,
             site_url: self.site_url.clone(),
             plain_reason: self.plain_reason.clone(),
             text: self.text.clone(),
@@ -174,7 +152,7 @@ impl RefusedRequest {
     }
 }
 
-/// ERROR: the fields of the released [`ErrorContent`], and the cause.
+/// ERROR: the fields of [`ErrorContent`], and the cause.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct ErrorReply {
     pub(crate) code: String,
@@ -183,9 +161,8 @@ pub(crate) struct ErrorReply {
     pub(crate) retryable: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) retry_after_s: Option<u64>,
-    /// Absent from older servers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    cause: Option<Cause>,
+    #[serde(default)]
+    cause: Cause,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) site_url: Option<Box<str>>,
     /// The reason for a user who is no operator, if that differs.
@@ -199,7 +176,7 @@ pub(crate) struct ErrorReply {
 impl ErrorReply {
     /// An error that a client or a gateway has found itself.
     pub(crate) fn new(code: &str, reason: impl Into<String>, retryable: bool) -> Self {
-        let (code, reason, cause) = (code.into(), reason.into(), Some(Cause::Other));
+        let (code, reason, cause) = (code.into(), reason.into(), Cause::Other);
         Self {
             code,
             reason,
@@ -213,7 +190,7 @@ impl ErrorReply {
     }
 
     pub(crate) fn cause(&self) -> Cause {
-        Cause::received(self.cause, &self.reason)
+        self.cause
     }
 }
 
@@ -236,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cause_arrives_whatever_the_words_are_and_released_clients_read_the_rest() {
+    fn the_cause_arrives_whatever_the_words_are() {
         let error = RequestError::NotReady { message_id: "m1".into(), reason: String::new() };
         let message = error.because(Cause::Outdated).in_words("NOT_READY", "nein".into(), "n1");
         let reply: ErrorReply = message.content.parse().unwrap();
@@ -287,48 +264,8 @@ mod tests {
     }
 
     #[test]
-    fn the_words_of_a_current_server_never_count() {
-        let error = RequestError::NotReady { message_id: String::new(), reason: OUTDATED.into() };
-        let reply: ErrorReply = error.to_message("n1").content.parse().unwrap();
-        assert_eq!(reply.cause(), Cause::Other);
-    }
-
-    #[test]
     fn a_cause_of_a_later_version_is_harmless() {
         let content = json!({"code": "NOT_READY", "reason": OUTDATED, "cause": "full_moon"});
         assert_eq!(cause_of(content), Cause::Other);
-    }
-
-    #[test]
-    fn an_older_server_is_understood_by_its_words() {
-        let words_of_0_6 = [
-            (
-                "another change came after this request was made; try again; try another server",
-                Cause::Outdated,
-            ),
-            (
-                "the leader changed before it answered; member list shows what came of it",
-                Cause::Unanswered,
-            ),
-            (
-                "n4 is not connected to the leader n3: start it with --peers n3:1",
-                Cause::NotConnected,
-            ),
-            (
-                "that site is still heard, here or through another site; remove it without --lost",
-                Cause::SiteStillHeard,
-            ),
-            ("it has no --backup-to", Cause::NoBackupPlace),
-            ("this server was removed from the cluster and takes no clients", Cause::Removed),
-            ("no majority: 1 of 3 voters can be reached, 2 are needed", Cause::NoMajority),
-            (
-                "if no majority has its data then, start the right one with --recover",
-                Cause::LogsContradict,
-            ),
-            ("n4 is a voter already", Cause::Other),
-        ];
-        for (reason, cause) in words_of_0_6 {
-            assert_eq!(cause_of(json!({"code": "CHANGE_REFUSED", "reason": reason})), cause);
-        }
     }
 }

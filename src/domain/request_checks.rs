@@ -18,7 +18,6 @@ pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, 
 }
 
 /// The field `kind` in the content of `msg`, which says as what type the content is parsed.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn tag_of(msg: &Message) -> Result<String, RequestError> {
     #[derive(serde::Deserialize)]
     struct Tagged {

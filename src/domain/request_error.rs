@@ -402,7 +402,7 @@ impl RequestError {
     }
 
     /// Whether the server closes the connection: it could not understand what follows, or must not accept it.
-    pub fn closes(&self) -> bool {
+    pub(crate) fn closes(&self) -> bool {
         !matches!(
             self,
             Self::UnknownType { .. }
@@ -466,7 +466,7 @@ impl RequestError {
     }
 
     /// The ERROR message for the other side, sent by `sender_id`.
-    pub fn to_message(&self, sender_id: &str) -> Message {
+    pub(crate) fn to_message(&self, sender_id: &str) -> Message {
         RefusedRequest::from(self).in_words(self.code(), self.to_string(), sender_id)
     }
 }

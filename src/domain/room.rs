@@ -65,7 +65,7 @@ impl Room {
     }
 
     /// Whether the session `client_id` is a local member.
-    pub fn has_client(&self, client_id: &str) -> bool {
+    pub(crate) fn has_client(&self, client_id: &str) -> bool {
         self.client_ids.binary_search_by(|id| id.as_str().cmp(client_id)).is_ok()
     }
 
@@ -95,7 +95,7 @@ impl Room {
     }
 
     /// How many messages are visible to members: those delivered, without repeats.
-    pub fn message_count(&self) -> u64 {
+    pub(crate) fn message_count(&self) -> u64 {
         self.message_history.shown_count() as u64
     }
 

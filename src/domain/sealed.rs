@@ -11,7 +11,7 @@ use super::message::{Kind, Message};
 const LABEL: &str = "discovery v1";
 
 /// Wraps `msg` with a seal made with `key`; returns it unchanged if there is no key.
-pub fn sealed(key: Option<&Key>, msg: Message) -> Message {
+pub(crate) fn sealed(key: Option<&Key>, msg: Message) -> Message {
     let Some(key) = key else { return msg };
     let message = msg.serialize();
     let seal = key.seal(LABEL, message.as_bytes());
@@ -20,7 +20,10 @@ pub fn sealed(key: Option<&Key>, msg: Message) -> Message {
 }
 
 /// Returns the DISCOVERY in `msg`, its content, and whether its sender knows `key`. `None` if `msg` is not a DISCOVERY.
-pub fn opened(key: Option<&Key>, msg: &Message) -> Option<(Message, DiscoveryContent, bool)> {
+pub(crate) fn opened(
+    key: Option<&Key>,
+    msg: &Message,
+) -> Option<(Message, DiscoveryContent, bool)> {
     let is_discovery = |msg: &Message| msg.kind() == Kind::Discovery;
     let content = is_discovery(msg).then(|| msg.content.parse().ok()).flatten()?;
     let DiscoveryContent::Sealed { message, seal } = &content else {

@@ -34,7 +34,7 @@ impl Secret {
     }
 
     /// The id of the session that has this secret: 32 hexadecimal digits.
-    pub fn session_id(&self) -> String {
+    pub(crate) fn session_id(&self) -> String {
         hex::encode(digest("session id", &self.0))
     }
 
@@ -44,13 +44,13 @@ impl Secret {
     }
 
     /// The id of a session without a secret, derived from the `name` of its connection. No secret gives this id.
-    pub fn id_without(name: &str) -> String {
+    pub(crate) fn id_without(name: &str) -> String {
         hex::encode(digest("no secret", name.as_bytes()))
     }
 
     /// The secret of the next session, after servers have forgotten this one for the `count`th time.
     #[must_use]
-    pub fn renewed(&self, count: u64) -> Self {
+    pub(crate) fn renewed(&self, count: u64) -> Self {
         Self(digest("renewal", &[&self.0[..], &count.to_be_bytes()].concat()))
     }
 }
@@ -59,7 +59,7 @@ impl Secret {
 const PASSWORD_CHARS_MIN: usize = 8;
 
 /// Says why nobody may choose this password; `None` if it is allowed.
-pub fn password_fault(password: &str) -> Option<String> {
+pub(crate) fn password_fault(password: &str) -> Option<String> {
     password_refusal(password).map(|text| text.to_string())
 }
 

@@ -11,7 +11,7 @@
 use super::history::{MessageSummary, checksum};
 use super::ids::Incarnation;
 use super::json_object::JsonObject;
-pub use super::json_object::{push_json, push_text};
+pub(crate) use super::json_object::{push_json, push_text};
 use super::message::{Content, Frame, Kind, Message};
 use super::vector_clock::VectorClock;
 
@@ -142,7 +142,7 @@ fn push_chat(
 }
 
 /// [`push_entry`] as a frame of its own.
-pub fn shown_entry(entry: &Message, ms: Option<u64>) -> Frame {
+pub(crate) fn shown_entry(entry: &Message, ms: Option<u64>) -> Frame {
     let mut json = Vec::with_capacity(200 + entry.content.text().len());
     push_entry(entry, ms, &mut json);
     json.into()
@@ -150,7 +150,7 @@ pub fn shown_entry(entry: &Message, ms: Option<u64>) -> Frame {
 
 /// Appends the JSON for members of a CHAT in the replicated log: without its session and term, with the timestamp `ms`, and with the
 /// position after it.
-pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
+pub(crate) fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
     let names = [entry.message_id.as_str(), &entry.sender_id, &entry.room_id];
     push_chat(names, ChatBody::Any(&entry.content), out);
     let mut seen = JsonObject::continued(out);
@@ -161,7 +161,6 @@ pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
 }
 
 /// The ACK of `server_id` for `entry`. A [`Message`] would copy each name first.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn ack_of(
     entry: &Message,
     server_id: &str,
@@ -194,7 +193,6 @@ pub(crate) fn as_shown(entry: &Message) -> Message {
 }
 
 /// The notice that the message `of` was deleted: its id, sender and index, and the position after the deletion at `at`.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn deleted(of: &Message, at: Option<u64>) -> Frame {
     let mut msg = Message::of(Kind::Delete, of.sender_id.as_str())
         .with_id(of.message_id.as_str())
@@ -211,7 +209,6 @@ mod tests {
     use crate::domain::Kind;
 
     #[test]
-    #[cfg(feature = "replicated-log")]
     fn an_ack_is_written_like_its_message() {
         for (id, room_id, seq, position) in
             [("a\"1", "lobby", Some(3), Some(4)), ("", "", None, None)]

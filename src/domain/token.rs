@@ -42,7 +42,6 @@ impl Token {
     }
 
     /// The secret itself, to be encrypted.
-    #[cfg(feature = "slack")]
     pub(crate) fn bits(&self) -> [u8; 16] {
         self.0
     }
@@ -72,7 +71,6 @@ impl TokenId {
     const LASTING: [u8; 4] = *b"last";
 
     /// The id under which servers know this token if a browser keeps it in place of the password.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn lasting(mut self) -> Self {
         self.0[12..].copy_from_slice(&Self::LASTING);
         self

@@ -115,7 +115,7 @@ impl VectorClock {
 
     /// The entries of `self` that are greater than in `base`: what a replica at `base` lacks.
     #[must_use]
-    pub fn beyond(&self, base: &Self) -> Self {
+    pub(crate) fn beyond(&self, base: &Self) -> Self {
         let news = self.timestamps.iter().filter(|(origin, count)| **count > base.get(origin));
         Self { timestamps: news.map(|(origin, count)| (origin.clone(), *count)).collect() }
     }

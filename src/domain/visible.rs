@@ -24,7 +24,7 @@ pub fn visible(text: &str) -> Cow<'_, str> {
 }
 
 /// Escapes each line of `text` like [`visible`], and keeps the line ends.
-pub fn visible_lines(text: &str) -> String {
+pub(crate) fn visible_lines(text: &str) -> String {
     let lines: Vec<Cow<str>> = text.split('\n').map(visible).collect();
     lines.join("\n")
 }

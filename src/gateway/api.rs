@@ -58,7 +58,6 @@ mod positions;
 mod reading;
 mod rooms;
 mod seats;
-#[cfg(feature = "slack")]
 mod slack;
 mod slack_ids;
 mod timers;
@@ -69,7 +68,6 @@ use call::{Call, decoded};
 use error::ApiError;
 pub(crate) use positions::LogSince;
 pub(crate) use seats::Seats;
-#[cfg(feature = "slack")]
 pub(crate) use slack::OpenSockets;
 
 /// The description for programs.
@@ -95,33 +93,22 @@ pub(crate) trait Server {
     fn imported(&self, ids: BTreeSet<SlackId>) -> Imported;
 
     /// The room that `#typed` means in a text for `reader`, who may read that room.
-    #[cfg(feature = "slack")]
     fn room_named(&self, reader: &str, typed: &str) -> Option<String>;
 
     /// Whether `user` is a member of `room`. The caller must have checked that its bot may see the room and the user.
-    #[cfg(feature = "slack")]
     fn is_member(&self, user: &str, room: &str) -> bool;
 
     /// The title of `room`, which may be empty, and whether it is private. The caller must have checked that its bot may see the room.
-    #[cfg(feature = "slack")]
     fn title_of(&self, room: &str) -> (String, bool);
 
     /// The room and the index of the message that has `file`. The caller must check the right to that message.
-    #[cfg(feature = "slack")]
     fn message_with(&self, file: u64) -> Option<(String, u64)>;
 
     /// The connections of Socket Mode, for which an orderly stop waits.
-    #[cfg(feature = "slack")]
     fn sockets(&self) -> &OpenSockets;
 
     /// The id that an imported user or room had at Slack.
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String>;
-
-    /// Whether `token` of the account `name` is from before version 0.6. `None` is a JWT.
-    fn is_before_0_6(&self, name: &str, token: Option<TokenId>) -> bool;
-
-    /// Whether that token may be older than version 0.8.
-    fn may_predate_0_8(&self, name: &str, token: Option<TokenId>) -> bool;
 
     /// The ids of the tokens of the account `name`.
     fn token_ids(&self, name: &str) -> Vec<TokenId>;
@@ -222,7 +209,6 @@ fn route(call: &mut Call) -> Result<Answer, ApiError> {
     if head.request.path.starts_with(webhook::PREFIX) {
         return Ok(hooks::serve(call));
     }
-    #[cfg(feature = "slack")]
     if let Some(answer) = slack::serve(call) {
         return Ok(answer);
     }
@@ -321,10 +307,9 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
-    let _ = (hooks::text_of((data, ""), &Imported::new(), false), rooms::parse_change(data));
+    let _ = (hooks::text_of((data, ""), &Imported::new()), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     let _ = commands::Reply::parse(data, true);
-    #[cfg(feature = "slack")]
     slack::play(data);
     if let Ok(positions) = positions::Positions::parse(&text) {
         assert_eq!(positions::Positions::parse(&positions.to_string()).ok(), Some(positions));

@@ -65,7 +65,7 @@ const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The gateway of one server.
 #[derive(Debug)]
-pub struct IrcGateway {
+pub(crate) struct IrcGateway {
     names: Names,
     rendered: Arc<Rendered>,
     offered: Capabilities,
@@ -91,7 +91,7 @@ pub trait Link {
 
 impl IrcGateway {
     /// The gateway of the server `server` in the cluster `cluster`.
-    pub fn new(server: &str, cluster: &str) -> Self {
+    pub(crate) fn new(server: &str, cluster: &str) -> Self {
         Self {
             names: Names::new(server, cluster),
             rendered: Arc::default(),
@@ -111,7 +111,7 @@ impl IrcGateway {
     }
 
     /// Serves the client of `conn` until one of the two ends the connection. `link` leads to the server.
-    pub fn serve(&self, conn: &TCPConnection, link: &dyn Link) {
+    pub(crate) fn serve(&self, conn: &TCPConnection, link: &dyn Link) {
         let prefix = hex::encode(fastrand::Rng::new().u64(..).to_be_bytes());
         let client = Client::new(self.names.clone(), Arc::clone(&self.rendered), &prefix).into();
         conn.translate_with(Arc::clone(&client) as _);
@@ -161,7 +161,7 @@ fn take_lines(bytes: &[u8]) -> Option<(Vec<u8>, usize)> {
 }
 
 /// Answers a client that must use TLS and does not.
-pub fn refuse_plain(conn: &TCPConnection) {
+pub(crate) fn refuse_plain(conn: &TCPConnection) {
     let text = "ERROR :This server accepts only encrypted connections: use TLS\r\n";
     if let Err(error) = conn.write_raw(text.as_bytes(), Duration::from_secs(1)) {
         log::debug!("cannot answer {}: {error}", conn.peer());

@@ -9,16 +9,12 @@
 //! Nothing is refused: a missing field, `null` or a value of another type counts as empty. Buttons and menus are left out, unless they are
 //! links or belong to a `bot_message`. Plain text gets backslashes where we would read markup in it.
 
-#[cfg(feature = "slack")]
 pub(crate) mod bot_message;
 mod colour;
-#[cfg(feature = "slack")]
 mod controls;
 mod emoji;
-#[cfg(feature = "slack")]
 mod fields;
 mod mrkdwn;
-#[cfg(feature = "slack")]
 mod reported_emoji;
 mod rich_text;
 mod webhook;
@@ -27,12 +23,10 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 
-#[cfg(feature = "slack")]
 pub(crate) use self::controls::own_label;
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};
-#[cfg(feature = "slack")]
 pub(crate) use self::reported_emoji::{slack_name, with_names};
 pub(crate) use self::webhook::{Imported, SlackId, of_webhook};
 use crate::domain::content::controls::Control;

@@ -28,7 +28,6 @@ use parking_lot::Mutex;
 
 use super::api::{self, Seats, Server};
 use crate::domain::content::ClusterStatus;
-#[cfg(feature = "tls")]
 use crate::network::tls::PrivateCertificates;
 use crate::network::{TCPConnection, TlsSettings};
 use crate::trace::live::Watch;
@@ -36,7 +35,6 @@ use crate::trace::live::Watch;
 mod assets;
 pub(crate) mod body;
 mod bundle;
-#[cfg(feature = "tls")]
 mod certificate;
 mod emoji;
 mod files;
@@ -78,7 +76,7 @@ const USE_TLS: &str =
 
 /// How a connection continues after HTTP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Served {
+pub(crate) enum Served {
     /// It ends.
     Closed,
     /// As a WebSocket with the messages that any client sends.
@@ -99,7 +97,7 @@ pub(crate) enum Access {
 
 /// The gateway of one server.
 #[derive(Debug, Default)]
-pub struct WebGateway {
+pub(crate) struct WebGateway {
     /// The operator's names for the servers, with or without a port.
     names: Vec<String>,
     /// Whether only users of this machine can reach the server.
@@ -111,7 +109,6 @@ pub struct WebGateway {
     /// The proxies whose `X-Forwarded-For` is believed.
     trusted_proxies: Vec<IpNet>,
     /// The authority that people can install, if browsers get its certificates.
-    #[cfg(feature = "tls")]
     private: Option<Arc<PrivateCertificates>>,
     warnings: Warnings,
     seats: Seats,
@@ -123,16 +120,14 @@ pub struct WebGateway {
 impl WebGateway {
     /// A gateway for a cluster whose servers have these `names` besides their addresses. `is_private` says that only users of this machine
     /// can reach the server, and `needs_tls` that those of other machines must use TLS.
-    pub fn new(names: Vec<String>, is_private: bool, needs_tls: bool) -> Self {
+    pub(crate) fn new(names: Vec<String>, is_private: bool, needs_tls: bool) -> Self {
         Self { names, is_private, needs_tls, ..Self::default() }
     }
 
     /// The gateway of a server with these settings for `tls`, behind the `trusted_proxies`.
-    #[cfg_attr(not(feature = "tls"), expect(unused_variables, reason = "`tls` has the authority"))]
     pub(crate) fn with(self, tls: &TlsSettings, trusted_proxies: Vec<IpNet>) -> Self {
         Self {
             trusted_proxies,
-            #[cfg(feature = "tls")]
             private: tls.accepts.as_ref().and_then(|tls| tls.private().cloned()),
             ..self
         }
@@ -144,17 +139,13 @@ impl WebGateway {
     }
 
     /// Lets the cluster's own authority vouch for the chat's address `url`.
-    #[cfg(feature = "tls")]
     pub(crate) fn certify(&self, url: &str) {
         self.private.iter().for_each(|it| it.add(hosts::name_in(url).trim_matches(['[', ']'])));
     }
 
     /// Whether this server has the page `/certificate`.
     fn offers_authority(&self) -> bool {
-        #[cfg(feature = "tls")]
-        return self.private.is_some();
-        #[cfg(not(feature = "tls"))]
-        false
+        self.private.is_some()
     }
 
     /// Serves requests on `conn` until the client closes it, is silent for too long, or sends an invalid request. The `server` may have
@@ -348,7 +339,6 @@ impl WebGateway {
             path if let Some(full_name) = path.strip_prefix("/user-name/") => {
                 Response::user_name(full_name)
             }
-            #[cfg(feature = "tls")]
             path if certificate::has(path) => {
                 certificate::answer(head, self.private.as_deref(), status)
             }
@@ -448,14 +438,6 @@ fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Head, Fault>>> {
     match received {
         Err(error) if error.kind() == ErrorKind::TimedOut => Ok(None),
         received => received.map(Option::flatten),
-    }
-}
-
-/// Answers a client that must use TLS and does not.
-pub fn refuse_plain(conn: &TCPConnection) {
-    let refusal = Response::text(403, USE_TLS.into()).to_bytes(false, false);
-    if let Err(error) = conn.write_raw(&refusal, REQUEST_TIMEOUT) {
-        log::debug!("cannot answer {}: {error}", conn.peer());
     }
 }
 

@@ -15,8 +15,6 @@ use crate::domain::content::import::{Fact, Survey};
 /// Who reads what in the cluster.
 #[derive(Debug, Default)]
 pub(super) struct Access {
-    /// Whether the server has told it.
-    is_known: bool,
     disabled: BTreeSet<String>,
     restricted: BTreeSet<String>,
     /// The invited accounts of each private room.
@@ -25,7 +23,7 @@ pub(super) struct Access {
 
 impl Access {
     pub(super) fn of(survey: &Survey) -> Self {
-        let mut access = Self { is_known: survey.access, ..Self::default() };
+        let mut access = Self::default();
         for fact in survey.facts.iter().cloned() {
             match fact {
                 Fact::Disabled(name) => _ = access.disabled.insert(name),
@@ -93,7 +91,7 @@ impl Access {
                 lines.extend(of_rooms[number].take());
             }
         }
-        if has_news && !lines.is_empty() { Err(self.refusal(&lines)) } else { Ok(()) }
+        if has_news && !lines.is_empty() { Err(Self::refusal(&lines)) } else { Ok(()) }
     }
 
     /// Says who reads `room` here but not in the export, apart from the `former` people, whose accounts must be disabled.
@@ -110,18 +108,11 @@ impl Access {
         })
     }
 
-    fn refusal(&self, lines: &[String]) -> ImportError {
-        let problem = if self.is_known {
-            format!(
-                "new messages would reach people who may not read them in the export:\n  {}\n\
-                 Change these under Administration in the chat page",
-                lines.join("\n  ")
-            )
-        } else {
-            "a server of version 0.3 cannot tell who would read the new messages. Upgrade the servers".into()
-        };
+    fn refusal(lines: &[String]) -> ImportError {
         ImportError(format!(
-            "no message was imported, because {problem}, or add --allow-more-readers to import anyway"
+            "no message was imported, because new messages would reach people who may not read them in the export:\n  {}\n\
+             Change these under Administration in the chat page, or add --allow-more-readers to import anyway",
+            lines.join("\n  ")
         ))
     }
 }

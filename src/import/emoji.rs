@@ -9,7 +9,6 @@ use crate::domain::content::import::{EMOJI_UPLOADER, ImportItem};
 use crate::domain::content::{Upload, media_of};
 use crate::domain::emoji::{LOGO, OWN_MAX, PICTURE_BYTES_MAX, own_name};
 use crate::domain::ids::Name;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 
 pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
     let Sender { plan, export, link, file_bytes_max, .. } = sender;
@@ -32,12 +31,10 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
             _ if is_logo && plan.emoji.contains(LOGO) => {
                 "the logo, because the team has or had one"
             }
-            _ if is_logo && plan.rules < V0_8 => "the logo, which needs version 0.8 on all servers",
             Some(name) if plan.emoji.contains(&name) => {
                 "pictures of emoji whose names the team has or had"
             }
             None => "emoji whose names are not valid here, or are those of standard emoji",
-            _ if plan.rules < V0_5 => "emoji, which need version 0.5 on all servers",
             _ if plan.emoji.len() >= OWN_MAX => "emoji after the first 2,000",
             _ if size > most => "emoji above 512 KiB or --file-bytes-max",
             _ if media_of(&bytes).is_none() => "emoji that are no PNG, GIF, JPEG or WebP pictures",

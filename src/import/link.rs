@@ -135,7 +135,7 @@ impl Link {
         source: String,
         key: PostKey,
     ) -> Result<Vec<StoredPart>, ImportError> {
-        self.find(source, key)?.parts.ok_or_else(|| unexpected("it is older than version 0.8"))
+        Ok(self.find(source, key)?.parts)
     }
 
     fn find(&mut self, source: String, key: PostKey) -> Result<FoundPost, ImportError> {
@@ -195,9 +195,7 @@ impl Link {
                 QueryError::Io(_) => self.has_answered || tries < self.addresses.len(),
             };
             if !may_pass || since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
-                let is_old = matches!(&error, QueryError::Refused(it) if it.code == "UNKNOWN_TYPE");
-                let hint = if is_old { "; an import needs version 0.3 on all servers" } else { "" };
-                return Err(ImportError(format!("{}: {error}{hint}", self.addresses[0])));
+                return Err(ImportError(format!("{}: {error}", self.addresses[0])));
             }
             self.addresses.rotate_left(1);
             self.threads.wait(PAUSE);

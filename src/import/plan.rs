@@ -26,7 +26,6 @@ use crate::domain::input::language::check_tag;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
 use crate::server::chat_state::repeating::times_after;
-use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5, V0_7, V0_8, V0_9};
 
 /// The end of the year 9999, in milliseconds since 1970.
 pub(super) const TIME_MAX_MS: u64 = 253_402_300_799_999;
@@ -44,8 +43,6 @@ pub(super) struct Plan {
     /// The messages that each timer names, by its account and its id.
     pub(super) timer_references: BTreeMap<(String, String), ArchivedReferences>,
     pub(super) report: Report,
-    /// The latest rules that all servers know.
-    pub(super) rules: RulesVersion,
     /// The names of the emoji that the cluster has.
     pub(super) emoji: BTreeSet<String>,
     /// By the source of a room: the number of its imported posts that this run has not met yet.
@@ -149,11 +146,6 @@ impl<'a> Planner<'a> {
         user_names.taken.extend(accounts.iter().cloned().chain([CHANNEL, HERE].map(String::from)));
         Ok(Self {
             plan: Plan {
-                rules: [V0_3, V0_4, V0_5, V0_7, V0_8, V0_9][usize::from(survey.upgraded)
-                    + usize::from(survey.migrated)
-                    + usize::from(survey.quotations)
-                    + usize::from(survey.late_files)
-                    + usize::from(survey.read_markers)],
                 ages: std::mem::take(&mut survey.ages),
                 emoji: std::mem::take(&mut survey.emoji),
                 unmet: std::mem::take(&mut survey.posts),
@@ -176,26 +168,17 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<(Plan, Spool), ImportError> {
-        let Plan { items, report, rules, last_ms, .. } = &mut self.plan;
+        let Plan { items, last_ms, .. } = &mut self.plan;
         // An account's list of rooms has a limit, and archived rooms must not fill it.
         items.sort_by_key(|item| match item {
             ImportItem::Room(room) => room.archived,
             ImportItem::Outline(_, outline) => outline.archived,
             _ => false,
         });
-        for _ in items.extract_if(.., |it| *rules < V0_5 && it.needs_migration()) {
-            report.lost.add("required factors, marks of bots, timers, named groups and the team's name, which need version 0.5 on all servers", "");
-        }
         for item in &mut *items {
             if let ImportItem::Outline(_, outline) = item {
                 outline.as_of_ms = *last_ms;
             }
-        }
-        for _ in items.extract_if(.., |it| *rules < V0_4 && it.needs_upgrade()) {
-            report.left_out.add(
-                "titles, descriptions and changed rights, which need version 0.4 on all servers",
-                "",
-            );
         }
         match self.unmatched.first() {
             None => Ok((self.plan, self.spool)),
@@ -239,12 +222,11 @@ impl<'a> Planner<'a> {
             (Limit::Factor, person.needs_factor),
         ];
         let limits = facts.into_iter().filter_map(|(limit, holds)| holds.then_some(limit));
-        let Plan { items, report, roles, demoted, rules, .. } = &mut self.plan;
+        let Plan { items, report, roles, demoted, .. } = &mut self.plan;
         let here = roles.get(name).copied().unwrap_or(Role::Member);
         // Of the roles, only that of a restricted guest follows a later export.
         if let Some((role, false)) = person.role
             && role != here
-            && *rules >= V0_5
             && self.accounts.contains(name)
         {
             let what =
@@ -272,10 +254,10 @@ impl<'a> Planner<'a> {
 
     /// `tag` if the chat can store it, or else an empty text. `whose` is for the report.
     fn storable_language(&mut self, tag: &str, whose: &str) -> String {
-        if tag.is_empty() || self.plan.rules >= V0_8 && check_tag(tag).is_ok() {
+        if tag.is_empty() || check_tag(tag).is_ok() {
             return tag.into();
         }
-        let what = "languages, which need a valid tag, and version 0.8 on all servers";
+        let what = "languages without a valid tag";
         self.plan.report.left_out.add(what, whose);
         String::new()
     }
@@ -335,11 +317,7 @@ impl Sink for Planner<'_> {
                 let what = "disabled accounts of unknown role, which are restricted guests until `roundtable user role NAME member`";
                 self.plan.report.lost.add(what, &name);
             } else if is_guest && !exists {
-                let what = if self.plan.rules >= V0_4 {
-                    "guests, who see only their own rooms"
-                } else {
-                    "guests, as disabled accounts, because version 0.3 would show them all public rooms"
-                };
+                let what = "guests, who see only their own rooms";
                 self.plan.report.changed.add(what, &name);
             }
             let language = self.storable_language(&person.language, &name);
@@ -352,7 +330,7 @@ impl Sink for Planner<'_> {
                 role,
                 unrestricted: role == Role::Guest && !is_restricted,
                 slack_id: self.slack_id(&person.id, ['U', 'W']),
-                disabled: is_guest && self.plan.rules < V0_4 || person.is_disabled,
+                disabled: person.is_disabled,
             }));
             Some(name)
         };
@@ -423,15 +401,8 @@ impl Sink for Planner<'_> {
             None if timer.room_id.is_empty() => {}
             None => timer.give_back_unimported(timer.room_id.clone()),
         }
-        if timer
-            .repeat
-            .take_if(|rule| self.plan.rules < V0_9 || times_after(rule, 0).next().is_none())
-            .is_some()
-        {
-            self.left_out(
-                "repetitions of timers, which must be valid, and need a finished upgrade to 0.9",
-                &user,
-            );
+        if timer.repeat.take_if(|rule| times_after(rule, 0).next().is_none()).is_some() {
+            self.left_out("repetitions of timers that are not valid", &user);
         }
         self.plan.timer_references.insert((user.clone(), timer.id.clone()), references);
         self.plan.items.push(ImportItem::Timer(user, timer));
@@ -445,16 +416,10 @@ impl Sink for Planner<'_> {
         for section in &mut personal.sections {
             section.rooms = section.rooms.iter().filter_map(|id| self.place_here(id, of)).collect();
         }
-        if self.plan.rules < V0_9
-            && (personal.quiet_hours.is_some() || personal.quiet_week.is_some())
-        {
-            self.left_out("quiet hours, which need a finished upgrade to 0.9", &user);
-        }
-        if self.plan.rules >= V0_8 && personal.is_valid() {
+        if personal.is_valid() {
             self.plan.items.push(ImportItem::Personal(user, personal));
         } else {
-            let what =
-                "statuses and sections, which must be valid, and need version 0.8 on all servers";
+            let what = "statuses and sections that are not valid";
             self.left_out(what, &user);
         }
     }

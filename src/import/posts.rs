@@ -19,8 +19,6 @@ use crate::domain::ids::Name;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::messages::pins::PINS_MAX;
 use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 
 mod earlier;
 mod postponed;
@@ -120,7 +118,7 @@ impl Sender<'_> {
             match fate {
                 None if by.is_none() => self.plan.report.left_out.add(FILES_OF_OTHERS, ""),
                 None => files[part].push(file),
-                Some(Fate::Lacking(_) | Fate::Unknown) if part >= known && by.is_some() => {
+                Some(Fate::Lacking(_)) if part >= known && by.is_some() => {
                     files[part].push(file);
                 }
                 Some(fate) => self.catch_up((file, fate), post, (first, number))?,
@@ -143,20 +141,16 @@ impl Sender<'_> {
             let what = "messages that are split, for their length or their many files";
             self.plan.report.changed.add(what, &post.id);
         }
-        if post.poll.is_some() && self.plan.rules < V0_9 {
-            let what = "polls that become texts, because the upgrade to 0.9 is not finished";
-            self.plan.report.changed.add(what, &post.id);
-        }
         let references = post.references.as_ref().filter(|_| is_first);
         ImportedPost {
             extras: Extras {
                 quote: references.and_then(|references| self.quote_of(references)).map(Box::new),
-                panel: post.extras.panel.clone().filter(|_| is_first && self.takes_references()),
+                panel: post.extras.panel.clone().filter(|_| is_first),
                 // The card goes with the part that has its link.
                 link_preview: None,
             },
             pinned: is_first && post.is_pinned && self.may_pin(number),
-            in_room: post.is_in_room && self.takes_pins(),
+            in_room: post.is_in_room,
             room: self.plan.rooms[number].source.clone(),
             action: post.is_action,
             poll: post.poll,
@@ -169,12 +163,8 @@ impl Sender<'_> {
 
     /// A post that has only the accounts that have not read `post`.
     fn markers_of(&mut self, post: &Post) -> ImportedPost {
-        let Plan { people, report, rules, .. } = &mut *self.plan;
-        let (mut left, what) = if *rules < V0_9 {
-            (0, "read markers, which need a finished upgrade to version 0.9")
-        } else {
-            (MARKERS_MAX, "read markers above the limit of a message")
-        };
+        let Plan { people, report, .. } = &mut *self.plan;
+        let (mut left, what) = (MARKERS_MAX, "read markers above the limit of a message");
         let mut account_of = |id: &String| {
             let name = people.get(id)?.name.as_deref()?;
             let Some(rest) = left.checked_sub(1) else {
@@ -244,11 +234,10 @@ impl Sender<'_> {
 
     /// Whether the servers can store `preview`. If not, this reports it as lost.
     pub(super) fn takes_preview(&mut self, preview: &LinkPreview) -> bool {
-        let what = match preview.check() {
-            Ok(()) if self.plan.rules >= V0_8 => return true,
-            Ok(()) => "previews of links, which need version 0.8 on all servers",
-            Err(_) => "previews of links that are not valid here",
-        };
+        if preview.check().is_ok() {
+            return true;
+        }
+        let what = "previews of links that are not valid here";
         self.plan.report.left_out.add(what, "");
         false
     }
@@ -267,24 +256,13 @@ impl Sender<'_> {
         report.known.messages += 1;
     }
 
-    /// Whether the servers know pins, and replies that also go to the room. If not, one of them is reported.
-    fn takes_pins(&mut self) -> bool {
-        if self.plan.rules < V0_4 {
-            self.plan.report.left_out.add(
-                "pins, and copies of replies in their rooms, which need version 0.4 on all servers",
-                "",
-            );
-        }
-        self.plan.rules >= V0_4
-    }
-
     fn may_pin(&mut self, number: usize) -> bool {
         let room = &mut self.plan.rooms[number];
         room.pins += 1;
         if room.pins > PINS_MAX {
             self.plan.report.left_out.add("pins above the limit of a room", &room.name);
         }
-        room.pins <= PINS_MAX && self.takes_pins()
+        room.pins <= PINS_MAX
     }
 
     /// The root of the thread of `post`, whose part has this `key`.

@@ -9,7 +9,6 @@ use crate::domain::content::import::{ImportItem, PostKey};
 use crate::domain::content::quotation::Reference;
 use crate::domain::message_link::links_in;
 use crate::server::chat_state::imports::fingerprint_of;
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
 /// The first entry of a log is never a message. A link with this index says that its message is gone.
 const GONE: Index = 1;
@@ -21,19 +20,9 @@ impl Sender<'_> {
         Some((planned, id.and_then(|id| self.sorted.key_of(room, &id.to_string()))))
     }
 
-    /// Whether all servers take references and controls. If not, this reports one as lost.
-    pub(super) fn takes_references(&mut self) -> bool {
-        if self.plan.rules < V0_7 {
-            let what = "quotations, buttons and new numbers in links, which need version 0.7 on all servers";
-            self.plan.report.left_out.add(what, "");
-        }
-        self.plan.rules >= V0_7
-    }
-
     /// The reference to the quoted message, which need not be imported yet.
     pub(super) fn quote_of(&mut self, references: &ArchivedReferences) -> Option<Reference> {
-        let ArchivedQuote { room, id } =
-            references.quotes.as_ref().filter(|_| self.takes_references())?;
+        let ArchivedQuote { room, id } = references.quotes.as_ref()?;
         let Some((room, key)) = self.find(room, *id) else { return Some(Reference::default()) };
         Some(Reference {
             room_id: room.name.clone(),
@@ -55,9 +44,6 @@ impl Sender<'_> {
             let id = link.stamp.map_or(Some(link.index), |_| references.links.get(typed).copied());
             let Some((room, key)) = self.find(&link.room_id, id) else { continue };
             let (name, source) = (room.name.clone(), room.source.clone());
-            if !self.takes_references() {
-                continue;
-            }
             let index = match self.link.as_mut().zip(key) {
                 Some((cluster, key)) => cluster.index_of(source, key)?,
                 None => key.and(id),

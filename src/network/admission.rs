@@ -263,7 +263,7 @@ impl ConnectionManager {
     }
 
     /// Closes the clients that hold the most memory, until all clients together are within the budget.
-    pub fn free_buffers(&self) {
+    pub(crate) fn free_buffers(&self) {
         let budget = &self.settings.budget;
         let mut used = budget.used();
         if used <= budget.bytes_max() {

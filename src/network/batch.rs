@@ -33,8 +33,6 @@ enum Frame {
     },
     Message(Box<Message>),
     Fault(Box<RequestError>),
-    /// A message whose only fault is its id.
-    OddId(Box<(RequestError, Message)>),
 }
 
 /// A frame that was received.
@@ -65,7 +63,7 @@ impl Batch {
     }
 
     /// Reserves room for `frames` more frames with `bytes` bytes in all.
-    pub fn reserve(&mut self, frames: usize, bytes: usize) {
+    pub(crate) fn reserve(&mut self, frames: usize, bytes: usize) {
         self.frames.reserve(frames);
         self.texts.reserve(bytes);
     }
@@ -76,24 +74,7 @@ impl Batch {
             Frame::Chat { start, ends } => Inbound::Chat(self.chat(*start, ends)),
             Frame::Message(msg) => Inbound::Message(msg),
             Frame::Fault(error) => Inbound::Fault(error),
-            Frame::OddId(odd) => Inbound::Fault(&odd.0),
         })
-    }
-
-    /// The last frame, as the request that it is for a gateway that accepts any id.
-    pub(super) fn last_request(&self) -> Option<Inbound<'_>> {
-        match self.frames.last()? {
-            Frame::OddId(odd) => Some(Inbound::Message(&odd.1)),
-            _ => self.get(self.len() - 1),
-        }
-    }
-
-    /// A copy of the message at `index`, even if its id is invalid.
-    pub(crate) fn with_any_id(&self, index: usize) -> Option<Message> {
-        match self.frames.get(index)? {
-            Frame::OddId(odd) => Some(odd.1.clone()),
-            _ => self.get(index)?.to_message().ok(),
-        }
     }
 
     fn chat(&self, mut start: usize, ends: &[usize; 4]) -> Chat<'_> {
@@ -127,10 +108,7 @@ impl Batch {
         if let Some(chat) = plain {
             return self.push_chat(&chat);
         }
-        match Message::decode(frame).map(|msg| (msg.check_id(), msg)) {
-            Ok((Err(error), msg)) => self.frames.push(Frame::OddId((error, msg).into())),
-            decoded => self.push(decoded.map(|(_, msg)| msg)),
-        }
+        self.push(Message::decode(frame).and_then(|msg| msg.check_id().map(|()| msg)));
     }
 
     /// Appends a message, or the error in one.
@@ -142,7 +120,7 @@ impl Batch {
     }
 
     /// Appends a CHAT.
-    pub fn push_chat(&mut self, chat: &Chat) {
+    pub(crate) fn push_chat(&mut self, chat: &Chat) {
         let start = self.texts.len();
         let texts = [chat.message_id, chat.sender_id, chat.room_id, chat.text];
         // Reserve once: most often this is the only frame, and the string is still empty.
@@ -155,7 +133,7 @@ impl Batch {
     }
 
     /// The error of the last frame, if it closes the connection.
-    pub fn closing_fault(&self) -> Option<&RequestError> {
+    pub(crate) fn closing_fault(&self) -> Option<&RequestError> {
         match self.frames.last() {
             Some(Frame::Fault(error)) => Some(&**error).filter(|error| error.closes()),
             _ => None,
@@ -165,7 +143,7 @@ impl Batch {
 
 impl Inbound<'_> {
     /// A copy of the message, or the error.
-    pub fn to_message(&self) -> Result<Message, RequestError> {
+    pub(crate) fn to_message(&self) -> Result<Message, RequestError> {
         match self {
             Self::Chat(chat) => Ok(chat.to_message()),
             Self::Message(msg) => Ok((*msg).clone()),

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The default limit, in bytes.
-pub const BUFFER_BYTES_MAX: usize = 256 * 1024 * 1024;
+pub(crate) const BUFFER_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// The most writer threads for strangers. Without a limit they could use up the threads before the connections.
 pub(super) const STRANGER_WRITERS_MAX: usize = 32;
@@ -38,12 +38,12 @@ impl Budget {
     }
 
     /// How much is used, in bytes.
-    pub fn used(&self) -> usize {
+    pub(crate) fn used(&self) -> usize {
         self.used.load(Ordering::Relaxed)
     }
 
     /// The limit, in bytes.
-    pub fn bytes_max(&self) -> usize {
+    pub(crate) fn bytes_max(&self) -> usize {
         self.bytes_max
     }
 }

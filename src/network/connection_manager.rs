@@ -145,7 +145,7 @@ impl ConnectionManager {
     }
 
     /// The certificate that this program shows to browsers, if it has one.
-    pub fn public_certificate(&self) -> Option<&Arc<PublicCertificate>> {
+    pub(crate) fn public_certificate(&self) -> Option<&Arc<PublicCertificate>> {
         self.accepted_tls()?.public()
     }
 
@@ -155,19 +155,18 @@ impl ConnectionManager {
     }
 
     /// The longest frame of a client, in bytes.
-    #[cfg(all(feature = "replicated-log", feature = "web"))]
     pub(crate) fn frame_bytes_max(&self) -> usize {
         self.settings.frame_bytes_max
     }
 
     /// Whether clients on other machines must use TLS.
-    pub fn needs_tls(&self) -> bool {
+    pub(crate) fn needs_tls(&self) -> bool {
         let elsewhere = std::net::Ipv4Addr::UNSPECIFIED.into();
         self.settings.tls.accepts.as_ref().is_some_and(|tls| tls.is_required(elsewhere))
     }
 
     /// Whether `conn` must not be served, because it is not encrypted.
-    pub fn must_encrypt(&self, conn: &TCPConnection) -> bool {
+    pub(crate) fn must_encrypt(&self, conn: &TCPConnection) -> bool {
         let tls = self.settings.tls.accepts.as_ref();
         tls.is_some_and(|tls| tls.is_required(conn.socket_peer().ip())) && !conn.is_encrypted()
     }
@@ -179,7 +178,7 @@ impl ConnectionManager {
     }
 
     /// Limits `conn` to short frames and few threads until it is bound.
-    pub fn limit_stranger(&self, conn: &TCPConnection) {
+    pub(crate) fn limit_stranger(&self, conn: &TCPConnection) {
         conn.set_frame_bytes_max(self.settings.frame_bytes_max.min(STRANGER_FRAME_BYTES_MAX));
         conn.mark_stranger();
     }
@@ -221,7 +220,7 @@ impl ConnectionManager {
     }
 
     /// Writes the deferred frames, with one write per connection. Call it many times a second. While a crowd logs in, it writes only to some.
-    pub fn flush_news(&self) {
+    pub(crate) fn flush_news(&self) {
         let due = self.deferred.tick(self.door.turns.has_crowd());
         for conn in due.into_iter().filter_map(|conn| self.connection(conn)) {
             conn.flush();
@@ -231,12 +230,12 @@ impl ConnectionManager {
     }
 
     /// Takes the addresses (`host:port`) to dial.
-    pub fn take_dials(&self) -> Vec<String> {
+    pub(crate) fn take_dials(&self) -> Vec<String> {
         std::mem::take(&mut self.dials.lock())
     }
 
     /// Takes the messages to send over UDP.
-    pub fn take_datagrams(&self) -> Vec<Datagram> {
+    pub(crate) fn take_datagrams(&self) -> Vec<Datagram> {
         std::mem::take(&mut self.datagrams.lock())
     }
 

@@ -31,10 +31,9 @@ pub struct Block {
 
 /// [`Frames`] in each framing that a connection needs.
 #[derive(Debug)]
-pub struct Blocks {
+pub(crate) struct Blocks {
     prefixed: Arc<Block>,
     lines: Option<Arc<Block>>,
-    #[cfg(feature = "web")]
     web_socket: Option<Arc<Block>>,
     /// For clients of other protocols, by variant.
     converted: Vec<(u32, Arc<Block>)>,
@@ -67,7 +66,6 @@ impl Frames {
     }
 
     /// A copy, for other receivers.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn copy(&self) -> Self {
         let Block { bytes, ends, .. } = &self.prefixed;
         Self { prefixed: Block { bytes: bytes.clone(), ends: ends.clone(), share: None } }
@@ -105,7 +103,6 @@ impl Block {
     }
 
     /// A block of one frame, which is whole in `bytes`.
-    #[cfg(feature = "web")]
     pub(super) fn of_one(bytes: Vec<u8>) -> Self {
         Self { ends: vec![bytes.len()], bytes, share: None }
     }
@@ -138,11 +135,10 @@ impl Block {
 
 impl Blocks {
     /// The blocks of `frames`.
-    pub fn of(frames: Frames) -> Self {
+    pub(crate) fn of(frames: Frames) -> Self {
         Self {
             prefixed: frames.prefixed.into(),
             lines: None,
-            #[cfg(feature = "web")]
             web_socket: None,
             converted: Vec::new(),
             budget: None,
@@ -150,18 +146,22 @@ impl Blocks {
     }
 
     /// The blocks of `frames`, which count against `budget` while they are in memory.
-    pub fn counted(mut frames: Frames, budget: &Arc<Budget>) -> Self {
+    pub(crate) fn counted(mut frames: Frames, budget: &Arc<Budget>) -> Self {
         frames.prefixed.count(budget);
         Self { budget: Some(Arc::clone(budget)), ..Self::of(frames) }
     }
 
     /// The body of each frame.
-    pub fn bodies(&self) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn bodies(&self) -> impl Iterator<Item = &[u8]> {
         self.prefixed.bodies()
     }
 
     /// The block of what `convert` makes of each frame's body. It is the same for all connections of one `variant`.
-    pub fn converted(&mut self, variant: u32, convert: impl Fn(&[u8]) -> Vec<u8>) -> Arc<Block> {
+    pub(crate) fn converted(
+        &mut self,
+        variant: u32,
+        convert: impl Fn(&[u8]) -> Vec<u8>,
+    ) -> Arc<Block> {
         if let Some((_, block)) = self.converted.iter().find(|(known, _)| *known == variant) {
             return Arc::clone(block);
         }
@@ -176,11 +176,10 @@ impl Blocks {
     }
 
     /// The block with all frames in `framing`.
-    pub fn framed(&mut self, framing: Framing) -> &Arc<Block> {
+    pub(crate) fn framed(&mut self, framing: Framing) -> &Arc<Block> {
         let reframed = match framing {
             Framing::LengthPrefixed => return &self.prefixed,
             Framing::Lines => &mut self.lines,
-            #[cfg(feature = "web")]
             Framing::WebSocket | Framing::BinaryWebSocket => &mut self.web_socket,
         };
         reframed.get_or_insert_with(|| self.prefixed.reframed(framing).shared(self.budget.as_ref()))
@@ -202,12 +201,7 @@ mod tests {
         assert!(frames.len() == 3 && frames.iter().eq(bodies));
         let mut blocks = Blocks::of(frames);
         assert!(blocks.bodies().eq(bodies));
-        for framing in [
-            Framing::Lines,
-            Framing::LengthPrefixed,
-            #[cfg(feature = "web")]
-            Framing::WebSocket,
-        ] {
+        for framing in [Framing::Lines, Framing::LengthPrefixed, Framing::WebSocket] {
             let (mut bytes, mut ends) = (Vec::new(), Vec::new());
             for body in bodies {
                 framing.put(body, &mut bytes);

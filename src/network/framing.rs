@@ -15,7 +15,6 @@
 //! long frame only as its bytes arrive. An [idle](Decoder::is_at_rest) decoder has no buffer.
 
 use super::batch::Batch;
-#[cfg(feature = "web")]
 use super::web_socket::{self, Unwrapper};
 use crate::domain::Message;
 use crate::error::RequestError;
@@ -26,7 +25,7 @@ pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
 /// The buffer offered for a read on an idle connection, in bytes.
 const WINDOW_BYTES_MIN: usize = 1024;
 /// The size of a read for a decoder that [is idle](Decoder::is_at_rest), in bytes.
-pub const SMALL_READ_BYTES: usize = WINDOW_BYTES_MIN;
+pub(crate) const SMALL_READ_BYTES: usize = WINDOW_BYTES_MIN;
 /// The largest buffer offered for a read, in bytes.
 const WINDOW_BYTES_MAX: usize = 64 * 1024;
 /// After this many consecutive reads that would fit a quarter of the window, the window shrinks to its minimum. It
@@ -43,16 +42,14 @@ pub enum Framing {
     /// A 4-byte big-endian length, then the JSON.
     LengthPrefixed,
     /// One JSON object a text frame, after an upgrade from HTTP.
-    #[cfg(feature = "web")]
     WebSocket,
     /// The same in binary frames: some IRC clients want them.
-    #[cfg(feature = "web")]
     BinaryWebSocket,
 }
 
 impl Framing {
     /// The framing of a connection whose first byte is `first_byte`.
-    pub fn from_first_byte(first_byte: u8) -> Result<Self, RequestError> {
+    pub(crate) fn from_first_byte(first_byte: u8) -> Result<Self, RequestError> {
         match first_byte {
             b'{' => Ok(Self::Lines),
             0..0x20 => Ok(Self::LengthPrefixed),
@@ -61,11 +58,10 @@ impl Framing {
     }
 
     /// The length of a frame whose body has `body_bytes` bytes.
-    pub fn framed_bytes(self, body_bytes: usize) -> usize {
+    pub(crate) fn framed_bytes(self, body_bytes: usize) -> usize {
         match self {
             Self::Lines => body_bytes + 1,
             Self::LengthPrefixed => PREFIX_BYTES + body_bytes,
-            #[cfg(feature = "web")]
             Self::WebSocket | Self::BinaryWebSocket => web_socket::framed_bytes(body_bytes),
         }
     }
@@ -89,9 +85,7 @@ impl Framing {
                 out.extend_from_slice(&Self::prefix(body.len()));
                 out.extend_from_slice(body);
             }
-            #[cfg(feature = "web")]
             Self::WebSocket => web_socket::put(body, out),
-            #[cfg(feature = "web")]
             Self::BinaryWebSocket => web_socket::put_binary(body, out),
         }
     }
@@ -132,13 +126,12 @@ pub struct Decoder {
     /// After an error that closes the connection, nothing more is decoded.
     failed: bool,
     /// Turns WebSocket frames into the lines that the buffer holds, once the connection is upgraded.
-    #[cfg(feature = "web")]
     web_socket: Option<Box<Unwrapper>>,
 }
 
 impl Decoder {
     /// Changes the longest body that is accepted, in bytes.
-    pub fn set_bytes_max(&mut self, bytes_max: usize) {
+    pub(crate) fn set_bytes_max(&mut self, bytes_max: usize) {
         self.bytes_max = bytes_max;
     }
 
@@ -155,7 +148,6 @@ impl Decoder {
             small_reads: 0,
             unaccounted: 0,
             failed: false,
-            #[cfg(feature = "web")]
             web_socket: None,
         }
     }
@@ -171,12 +163,12 @@ impl Decoder {
     }
 
     /// The number of bytes that are received and not decoded.
-    pub fn buffered(&self) -> usize {
+    pub(crate) fn buffered(&self) -> usize {
         self.end - self.start
     }
 
     /// The space that the next read may fill. Never empty.
-    pub fn space(&mut self) -> &mut [u8] {
+    pub(crate) fn space(&mut self) -> &mut [u8] {
         if self.start > 0 {
             self.buffer.copy_within(self.start..self.end, 0);
             self.end -= self.start;
@@ -204,8 +196,7 @@ impl Decoder {
 
     /// Whether the decoder is idle: it holds no bytes, and the last reads were small. Then it has no buffer, and the
     /// caller should read up to [`SMALL_READ_BYTES`] into its own buffer, for [`push`](Self::push).
-    pub fn is_at_rest(&self) -> bool {
-        #[cfg(feature = "web")]
+    pub(crate) fn is_at_rest(&self) -> bool {
         if self.web_socket.is_some() {
             // Its bytes cannot be read into the buffer: they are no lines yet.
             return true;
@@ -236,7 +227,6 @@ impl Decoder {
 
     /// Appends `bytes` that were not read into [`space`](Self::space).
     pub fn push(&mut self, bytes: &[u8]) {
-        #[cfg(feature = "web")]
         if let Some(web_socket) = &mut self.web_socket {
             let lines = web_socket.unwrap(bytes);
             return self.append(&lines);
@@ -262,7 +252,7 @@ impl Decoder {
     }
 
     /// Takes `count` bytes without decoding them. `None` while fewer are received.
-    pub fn take_raw(&mut self, count: usize) -> Option<Vec<u8>> {
+    pub(crate) fn take_raw(&mut self, count: usize) -> Option<Vec<u8>> {
         let bytes = self.pending().get(..count)?.to_vec();
         self.consume(count);
         if bytes.ends_with(b"\n") {
@@ -287,7 +277,7 @@ impl Decoder {
         }) {
             None => return false,
             Some(Ok(bytes)) if bytes <= waste::ENVELOPE_BYTES => self.account(bytes),
-            Some(Ok(bytes)) => self.account_frame(bytes, batch.last_request()),
+            Some(Ok(bytes)) => self.account_frame(bytes, batch.get(batch.len() - 1)),
             // A message before this frame can raise the limit. So the frame is checked again with the next batch.
             Some(Err(RequestError::FrameTooLong { .. })) if !batch.is_empty() => return false,
             Some(Err(error)) => batch.push(Err(error)),
@@ -313,7 +303,6 @@ impl Decoder {
         self.framing = Some(framing);
         match framing {
             Framing::Lines => self.next_line(decode),
-            #[cfg(feature = "web")]
             Framing::WebSocket | Framing::BinaryWebSocket => self.next_line(decode),
             Framing::LengthPrefixed => self.next_prefixed(decode),
         }
@@ -370,7 +359,6 @@ impl Decoder {
     }
 }
 
-#[cfg(feature = "web")]
 mod upgrade;
 mod waste;
 

@@ -10,7 +10,7 @@ use super::connection_manager::dial;
 
 /// Succeeds if `address` (`host:port`) accepts a connection. Blocks up to `timeout`,
 /// and while the system resolves the name. Of a name with several addresses it tries the first.
-pub fn is_node_alive(address: &str, timeout: Duration) -> io::Result<()> {
+pub(crate) fn is_node_alive(address: &str, timeout: Duration) -> io::Result<()> {
     let no_address = || io::Error::new(ErrorKind::NotFound, "the name has no address");
     let address = address.to_socket_addrs()?.next().ok_or_else(no_address)?;
     dial(address, timeout).map(drop)

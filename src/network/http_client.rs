@@ -9,11 +9,6 @@
 //!
 //! An attempt includes reading its answer. The caller says what is safe to repeat. Push repeats through its schedule, which holds no thread.
 
-#![cfg_attr(
-    not(all(feature = "import", feature = "oidc", feature = "s3")),
-    allow(dead_code, unused_imports, reason = "each feature uses a part")
-)]
-
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 

@@ -38,7 +38,7 @@ fn interface_ip(interfaces: &[Interface], wildcard: IpAddr) -> Option<IpAddr> {
 
 /// The broadcast address of each network that this machine is in. 255.255.255.255 would not do: it leaves by one
 /// interface only, and by none without a default route.
-pub fn broadcast_addresses() -> Vec<Ipv4Addr> {
+pub(crate) fn broadcast_addresses() -> Vec<Ipv4Addr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let mut found: Vec<Ipv4Addr> = interfaces.iter().filter_map(broadcast_of).collect();
     found.sort_unstable();

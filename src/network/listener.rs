@@ -22,7 +22,7 @@ const WAKE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Listens on `address` (`host:port`; port 0 lets the system choose). A port is free again as soon as its former owner
 /// has ended.
-pub fn bind_listener(address: &str) -> Result<TcpListener, StartError> {
+pub(crate) fn bind_listener(address: &str) -> Result<TcpListener, StartError> {
     let listen = || -> io::Result<TcpListener> {
         let listener = TcpListener::bind(address)?;
         // `std` lets 128 connections wait.

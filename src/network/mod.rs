@@ -13,31 +13,25 @@
 
 pub mod transport;
 
-pub mod translator;
+pub(crate) mod translator;
 
 pub mod framing;
 
 pub mod frames;
 
-#[cfg(feature = "web")]
 pub(crate) mod web_socket;
 
-pub mod batch;
+pub(crate) mod batch;
 
-#[cfg(feature = "tls")]
-pub mod tls;
-#[cfg(not(feature = "tls"))]
-#[path = "no_tls.rs"]
 pub mod tls;
 
-pub mod tcp_connection;
+pub(crate) mod tcp_connection;
 
-#[cfg(feature = "web")]
 pub(crate) mod transfer;
 
 mod send_queue;
 
-pub mod outgoing;
+pub(crate) mod outgoing;
 
 mod flusher;
 
@@ -64,26 +58,21 @@ pub mod udp_handler;
 
 pub mod interfaces;
 
-pub mod health_check;
+pub(crate) mod health_check;
 pub(crate) mod host_names;
 
-#[cfg(any(
-    feature = "acme",
-    feature = "import",
-    feature = "oidc",
-    feature = "previews",
-    feature = "push",
-    feature = "s3"
-))]
 pub(crate) mod http_client;
 
 pub(crate) use admission::CLIENT_SETTINGS;
-pub use batch::{Batch, Inbound};
+pub use batch::Batch;
+pub(crate) use batch::Inbound;
 pub use connection_manager::ConnectionManager;
 pub use frames::Frames;
-pub use listener::{accept_loop, bind_listener, wake_listener};
+pub(crate) use listener::bind_listener;
+pub use listener::{accept_loop, wake_listener};
 pub use pacer::Pace;
 pub use readers::Received;
-pub use tcp_connection::{ConnectionSettings, TCPConnection, TlsSettings};
+pub(crate) use tcp_connection::TlsSettings;
+pub use tcp_connection::{ConnectionSettings, TCPConnection};
 pub use transport::{ConnId, Network, Transport};
 pub use udp_handler::UDPHandler;

@@ -36,7 +36,6 @@ use super::framing::Framing;
 use super::send_queue::SendQueue;
 use super::tls::TlsSession;
 use super::translator::{Translated, Translator};
-#[cfg(feature = "web")]
 use super::web_socket;
 use crate::error::RequestError;
 use crate::system::threads::Threads;
@@ -44,14 +43,14 @@ use crate::system::threads::Threads;
 mod writer;
 
 /// How long a closing connection may take to send its queue.
-pub const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long to wait for the other side to close its half, after ours is shut.
-pub const LINGER: Duration = Duration::from_secs(1);
+pub(crate) const LINGER: Duration = Duration::from_secs(1);
 
 /// What happens when the queue is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Overflow {
+pub(crate) enum Overflow {
     /// A client: drop the frames that are not partly sent, send SLOW_CONSUMER, close.
     #[default]
     SlowConsumer,
@@ -61,7 +60,7 @@ pub enum Overflow {
 
 /// The sending half of one connection.
 #[derive(Debug)]
-pub struct Outgoing {
+pub(crate) struct Outgoing {
     socket: Arc<TcpStream>,
     peer: SocketAddr,
     /// Starts the writer.
@@ -113,7 +112,7 @@ struct State {
 impl Outgoing {
     /// An empty queue of at most `bytes_max` bytes. `sender_id` signs the error to a slow client. The memory for its
     /// frames counts against `budget`.
-    pub fn new(
+    pub(crate) fn new(
         socket: Arc<TcpStream>,
         peer: SocketAddr,
         bytes_max: usize,
@@ -138,12 +137,12 @@ impl Outgoing {
     }
 
     /// The `sender_id` of errors.
-    pub fn sender_id(&self) -> &str {
+    pub(crate) fn sender_id(&self) -> &str {
         &self.sender_id
     }
 
     /// Sets the limit of the queue, in bytes, and what happens when it is full.
-    pub fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
+    pub(crate) fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
         let mut state = self.state.lock();
         (state.bytes_max, state.overflow) = (bytes_max, overflow);
     }
@@ -174,7 +173,7 @@ impl Outgoing {
     }
 
     /// Queues `frame` for the next [`flush`](Self::flush). The frame is lost when the connection is closing.
-    pub fn queue(&self, frame: &[u8], framing: Framing) {
+    pub(crate) fn queue(&self, frame: &[u8], framing: Framing) {
         let Some(translator) = self.translator.get() else {
             return self.queue_frame(frame, framing);
         };
@@ -258,7 +257,6 @@ impl Outgoing {
             None => state.queue.push(&error.to_message(&self.sender_id).to_frame(), framing),
             Some(translator) => state.queue.push(&translator.last_words(error), framing),
         }
-        #[cfg(feature = "web")]
         if matches!(framing, Framing::WebSocket | Framing::BinaryWebSocket) {
             state.queue.push_block(&Block::of_one(web_socket::too_slow()).into());
         }
@@ -269,7 +267,7 @@ impl Outgoing {
     }
 
     /// Drops the queue of a client, sends `error` and closes. Does nothing for a server, or if the connection is closing.
-    pub fn give_up(self: &Arc<Self>, error: &RequestError, framing: Framing) {
+    pub(crate) fn give_up(self: &Arc<Self>, error: &RequestError, framing: Framing) {
         let state = self.state.lock();
         if state.overflow == Overflow::SlowConsumer && !state.is_closing() {
             self.cut_off(state, error, framing);
@@ -278,7 +276,7 @@ impl Outgoing {
     }
 
     /// The number of bytes that wait for a client. `None` for a server, and when the connection is closing.
-    pub fn held_by_client(&self) -> Option<usize> {
+    pub(crate) fn held_by_client(&self) -> Option<usize> {
         let state = self.state.lock();
         let is_client = state.overflow == Overflow::SlowConsumer && !state.is_closing();
         is_client.then(|| state.waiting())
@@ -306,7 +304,7 @@ impl Outgoing {
     }
 
     /// Sends what the socket takes at once. A writer thread sends the rest. Never blocks.
-    pub fn flush(self: &Arc<Self>) {
+    pub(crate) fn flush(self: &Arc<Self>) {
         let sending = self.sending.lock();
         let mut state = self.state.lock();
         if state.in_hand.is_some() || state.closed {
@@ -354,20 +352,20 @@ impl Outgoing {
     }
 
     /// Accepts no more frames, sends the queue, then closes, at the latest after [`CLOSE_FLUSH_TIMEOUT`].
-    pub fn close_after_flush(self: &Arc<Self>) {
+    pub(crate) fn close_after_flush(self: &Arc<Self>) {
         self.stop_queueing();
         self.flush();
     }
 
     /// Accepts no more frames. The next [`flush`](Self::flush) closes the connection once everything is sent.
-    pub fn stop_queueing(&self) {
+    pub(crate) fn stop_queueing(&self) {
         let deadline = Instant::now() + CLOSE_FLUSH_TIMEOUT;
         self.state.lock().closing.get_or_insert(deadline);
         self.resume();
     }
 
     /// Shuts the socket down both ways at once. This wakes the threads that read or write it.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         let mut state = self.state.lock();
         state.closed = true;
         (state.in_hand, state.has_writer) = (None, false);
@@ -381,18 +379,18 @@ impl Outgoing {
     }
 
     /// Whether the connection is closing or closed, so that no more frames are accepted.
-    pub fn is_closing(&self) -> bool {
+    pub(crate) fn is_closing(&self) -> bool {
         self.state.lock().is_closing()
     }
 
     /// Call when no thread reads from the socket any more. Closing then does not wait for the other side.
-    pub fn reader_ended(&self) {
+    pub(crate) fn reader_ended(&self) {
         self.state.lock().reader_ended = true;
         self.changed.notify_all();
     }
 
     /// Waits until the socket is shut both ways. The two timeouts above limit this once closing has begun.
-    pub fn wait_closed(&self) {
+    pub(crate) fn wait_closed(&self) {
         let mut state = self.state.lock();
         while !state.closed {
             self.changed.wait(&mut state);
@@ -400,13 +398,13 @@ impl Outgoing {
     }
 
     /// Wakes the thread that waits in [`wait_resumed`](Self::wait_resumed) or is about to. Closing does so too.
-    pub fn resume(&self) {
+    pub(crate) fn resume(&self) {
         *self.resumed.lock() = true;
         self.resumes.notify_all();
     }
 
     /// Waits for [`resume`](Self::resume). An earlier call counts.
-    pub fn wait_resumed(&self) {
+    pub(crate) fn wait_resumed(&self) {
         let mut resumed = self.resumed.lock();
         while !mem::take(&mut *resumed) {
             self.resumes.wait(&mut resumed);
@@ -414,7 +412,7 @@ impl Outgoing {
     }
 
     /// [`wait_resumed`](Self::wait_resumed), at most until `deadline`.
-    pub fn wait_resumed_until(&self, deadline: Instant) {
+    pub(crate) fn wait_resumed_until(&self, deadline: Instant) {
         let mut resumed = self.resumed.lock();
         while !mem::take(&mut *resumed) {
             if self.resumes.wait_until(&mut resumed, deadline).timed_out() {
@@ -424,7 +422,7 @@ impl Outgoing {
     }
 
     /// The number of bytes that wait, including those that a thread is writing.
-    pub fn waiting(&self) -> usize {
+    pub(crate) fn waiting(&self) -> usize {
         self.state.lock().waiting()
     }
 

@@ -24,10 +24,8 @@ pub enum Received {
     /// The first call, if the connection begins with HTTP. Serve it with [`receive_raw`](TCPConnection::receive_raw) and
     /// [`write_raw`](TCPConnection::write_raw). Batches follow if that ended with an [`upgrade`](TCPConnection::upgrade) and the callback
     /// returns `Continue`.
-    #[cfg(feature = "web")]
     Http,
     /// The first call, if the connection begins with IRC. Serve it in the same way until it ends.
-    #[cfg(feature = "irc")]
     Irc,
     /// The last call: no more frames will come, and none can be sent.
     Closed {
@@ -57,7 +55,7 @@ impl ConnectionManager {
     /// Reads `conn` on this thread until it ends, the callback returns `Break`, or invalid data closes it. Then it
     /// unbinds the connection, passes [`Received::Closed`] to the callback, sends the queue, and closes and forgets the
     /// connection.
-    pub fn read_connection(
+    pub(crate) fn read_connection(
         &self,
         conn: &Arc<TCPConnection>,
         mut callback: impl FnMut(Received) -> ControlFlow<()>,
@@ -77,13 +75,11 @@ impl ConnectionManager {
         callback: &mut impl FnMut(Received) -> ControlFlow<()>,
     ) -> String {
         match conn.open(self.settings.tls.accepts.as_ref()) {
-            #[cfg(feature = "web")]
             Ok(Opening::Http) => {
                 if callback(Received::Http).is_break() {
                     return "served by HTTP".into();
                 }
             }
-            #[cfg(feature = "irc")]
             Ok(Opening::Irc) => {
                 let _ = callback(Received::Irc);
                 return "served by IRC".into();

@@ -30,16 +30,15 @@ use crate::error::RequestError;
 use crate::system::threads::Threads;
 
 mod opening;
-#[cfg(any(feature = "irc", feature = "web"))]
 mod raw;
 mod settings;
 mod turn;
-#[cfg(feature = "web")]
 mod web;
 
 pub(super) use opening::Opening;
 use opening::RECORDS_BYTES;
-pub use settings::{ConnectionSettings, TlsSettings};
+pub use settings::ConnectionSettings;
+pub(crate) use settings::TlsSettings;
 
 /// The most frames of a client that are decoded at once. A short frame takes forty times its length in a [`Batch`].
 const BATCH_MAX: usize = 512;
@@ -71,7 +70,7 @@ pub enum ReceiveError {
 
 /// The kind of program at the other end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Party {
+pub(crate) enum Party {
     /// A client that has joined.
     Client,
     /// Another server.
@@ -175,7 +174,7 @@ impl TCPConnection {
     }
 
     /// Whether the other side is a client or a server. `None` until it has identified itself.
-    pub fn party(&self) -> Option<Party> {
+    pub(crate) fn party(&self) -> Option<Party> {
         self.party.get().copied()
     }
 
@@ -186,7 +185,7 @@ impl TCPConnection {
     }
 
     /// Sets the queue limit, in bytes, and what happens when it is exceeded.
-    pub fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
+    pub(crate) fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
         self.outgoing.set_bound(bytes_max, overflow);
     }
 
@@ -203,7 +202,7 @@ impl TCPConnection {
     }
 
     /// Queues `frame` for the next [`flush`](Self::flush). The frame is lost when the connection is closing.
-    pub fn queue(&self, frame: &[u8]) {
+    pub(crate) fn queue(&self, frame: &[u8]) {
         if log::log_enabled!(log::Level::Trace) {
             let text = String::from_utf8_lossy(frame);
             log::trace!("{} to {}: {}", self.id, self.peer, without_secrets(&text));
@@ -212,7 +211,7 @@ impl TCPConnection {
     }
 
     /// [`queue`](Self::queue) for several frames that other connections share.
-    pub fn queue_blocks(&self, blocks: &mut Blocks) {
+    pub(crate) fn queue_blocks(&self, blocks: &mut Blocks) {
         if log::log_enabled!(log::Level::Trace) {
             return blocks.bodies().for_each(|frame| self.queue(frame));
         }
@@ -225,7 +224,7 @@ impl TCPConnection {
     }
 
     /// Sends `error`, as far as the socket takes it at once, and closes. Never blocks, and needs no thread.
-    pub fn dismiss(&self, error: &RequestError) {
+    pub(crate) fn dismiss(&self, error: &RequestError) {
         self.outgoing
             .queue(&error.to_message(self.outgoing.sender_id()).to_frame(), self.framing());
         self.flush();
@@ -233,7 +232,7 @@ impl TCPConnection {
     }
 
     /// From now on `translator` converts the messages for this client.
-    pub fn translate_with(&self, translator: Arc<dyn Translator>) {
+    pub(crate) fn translate_with(&self, translator: Arc<dyn Translator>) {
         self.outgoing.translate_with(translator);
     }
 
@@ -276,15 +275,13 @@ impl TCPConnection {
 
     /// Sends the queue, then closes, at the latest after [`CLOSE_FLUSH_TIMEOUT`](super::outgoing::CLOSE_FLUSH_TIMEOUT).
     /// Accepts no more frames. Never blocks.
-    pub fn close_after_flush(&self) {
-        #[cfg(feature = "web")]
+    pub(crate) fn close_after_flush(&self) {
         self.say_goodbye();
         self.outgoing.close_after_flush();
     }
 
     /// The first half of [`close_after_flush`](Self::close_after_flush): the next [`flush`](Self::flush) closes.
     pub(super) fn stop_queueing(&self) {
-        #[cfg(feature = "web")]
         self.say_goodbye();
         self.outgoing.stop_queueing();
     }
@@ -295,7 +292,7 @@ impl TCPConnection {
     }
 
     /// Whether the connection is closed or closing, so that no more frames are accepted.
-    pub fn is_closing(&self) -> bool {
+    pub(crate) fn is_closing(&self) -> bool {
         self.outgoing.is_closing()
     }
 
@@ -323,7 +320,7 @@ impl TCPConnection {
 
     /// Waits until at least one frame is whole, and returns the whole frames: all of a server, [`BATCH_MAX`] of a client, and one of
     /// a stranger. Empty when the other side closed.
-    pub fn receive_batch(&self) -> io::Result<Batch> {
+    pub(crate) fn receive_batch(&self) -> io::Result<Batch> {
         self.with_decoder(|decoder| {
             let mut batch = Batch::new(self.party());
             let frames_max = match self.party() {
@@ -356,7 +353,7 @@ impl TCPConnection {
     }
 
     /// The number of received bytes of an unfinished frame. It grows while a large frame arrives over a slow link.
-    pub fn unfinished_bytes(&self) -> usize {
+    pub(crate) fn unfinished_bytes(&self) -> usize {
         self.unfinished_bytes.load(Ordering::Relaxed)
     }
 
@@ -403,7 +400,7 @@ impl TCPConnection {
     /// Waits for [`resume`](Self::resume). Closing the connection resumes too, also when the program stops.
     ///
     /// An earlier resume counts, so the caller must check again whether it may continue.
-    pub fn wait_resumed(&self) {
+    pub(crate) fn wait_resumed(&self) {
         self.between_turns(|| self.outgoing.wait_resumed());
     }
 
@@ -437,7 +434,7 @@ impl TCPConnection {
     }
 
     /// Changes the longest frame that is accepted, from the next read on.
-    pub fn set_frame_bytes_max(&self, bytes_max: usize) {
+    pub(crate) fn set_frame_bytes_max(&self, bytes_max: usize) {
         self.frame_bytes_max.store(bytes_max, Ordering::Relaxed);
     }
 
@@ -455,7 +452,6 @@ impl TCPConnection {
     /// Reads once, and decodes nothing. Of an encrypted connection it may read a part that has no plain bytes yet. False at the end of the
     /// stream.
     fn fill(&self, decoder: &mut Decoder) -> io::Result<bool> {
-        #[cfg(feature = "web")]
         if self.has_said_goodbye(decoder) {
             return Ok(false);
         }
@@ -486,7 +482,6 @@ impl TCPConnection {
             return Ok(false);
         }
         self.count_input(decoder);
-        #[cfg(feature = "web")]
         self.send_pongs(decoder);
         // Set the framing before the first frame is returned: the reply must use the same one.
         if self.framing.load(Ordering::Relaxed) == NO_FRAMING

@@ -44,10 +44,11 @@ mod session;
 mod verifier;
 mod x509;
 
+pub use authority::Authority;
 use authority::Certificate;
-pub use authority::{Authority, Fingerprint};
+pub(crate) use authority::Fingerprint;
 pub(crate) use private::{PrivateCertificates, shown_fingerprint};
-pub use public::PublicCertificate;
+pub(crate) use public::PublicCertificate;
 pub(crate) use scope::Site;
 pub(super) use session::TlsSession;
 use verifier::{OfCluster, WithoutIntermediates};
@@ -72,7 +73,7 @@ pub enum Trust {
 
 impl Trust {
     /// Whether only servers of one cluster are trusted.
-    pub fn is_of_cluster(&self) -> bool {
+    pub(crate) fn is_of_cluster(&self) -> bool {
         matches!(self, Self::Cluster(_))
     }
 }
@@ -198,13 +199,13 @@ impl ServerTls {
 
     /// Shows `certificate` to browsers, and to all other clients that do not know the cluster's authority.
     #[must_use]
-    pub fn with_public(mut self, certificate: PublicCertificate) -> Self {
+    pub(crate) fn with_public(mut self, certificate: PublicCertificate) -> Self {
         self.public = Some(certificate.into());
         self
     }
 
     /// The certificate for browsers, if there is one.
-    pub fn public(&self) -> Option<&Arc<PublicCertificate>> {
+    pub(crate) fn public(&self) -> Option<&Arc<PublicCertificate>> {
         self.public.as_ref()
     }
 

@@ -8,7 +8,7 @@ use crate::error::RequestError;
 
 /// What a client is sent for a message.
 #[derive(Clone, Copy, Debug)]
-pub enum Translated<'a> {
+pub(crate) enum Translated<'a> {
     /// A line that ends with `\r`.
     Line(&'a [u8]),
     /// The lines of many messages, which end with `\r\n`, in a block that other clients share.
@@ -16,7 +16,7 @@ pub enum Translated<'a> {
 }
 
 /// Converts the server's messages for one client. It is called under the node's lock, so it must not block.
-pub trait Translator: fmt::Debug + Send + Sync {
+pub(crate) trait Translator: fmt::Debug + Send + Sync {
     /// Passes each line that tells the client about `message`, one JSON object, to `send`. A line ends with `\r`. Returns whether
     /// the thread that reads the connection may wait for this message.
     fn translate(&self, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool;

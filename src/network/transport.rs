@@ -145,7 +145,7 @@ pub trait Network: Transport {
 }
 
 /// The local address of each connection of an [`Outbox`].
-pub const OWN_ADDR: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
+pub(crate) const OWN_ADDR: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 
 /// A [`Network`] that only records calls, for unit tests and simulations.
 #[derive(Debug, Default)]
@@ -187,7 +187,8 @@ impl Outbox {
     }
 
     /// From now on, the other side of `conn` counts as one that has proven that it has the cluster's key.
-    pub fn trust(&self, conn: ConnId) {
+    #[cfg(any(test, fuzzing))]
+    pub(crate) fn trust(&self, conn: ConnId) {
         self.with_key.lock().insert(conn);
     }
 

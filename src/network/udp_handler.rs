@@ -33,7 +33,7 @@ use super::send_queue::MSG_DONTWAIT;
 use crate::domain::Message;
 
 /// The longest message in a datagram, in bytes. It crosses any network without fragmentation.
-pub const DATAGRAM_BYTES_MAX: usize = 1400;
+pub(crate) const DATAGRAM_BYTES_MAX: usize = 1400;
 
 /// How often a listener checks for the stop signal. A datagram to wake it could reach another server's socket.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -67,7 +67,7 @@ impl UDPHandler {
     }
 
     /// Opens the discovery port `port` for this host only: no datagram from outside comes in, and none goes out.
-    pub fn bind_local(port: u16) -> io::Result<Self> {
+    pub(crate) fn bind_local(port: u16) -> io::Result<Self> {
         // Bound to 127.0.0.1 it would receive no broadcasts.
         Self::bind_to(BROADCAST_LOOPBACK, port)
     }
@@ -101,7 +101,7 @@ impl UDPHandler {
 
     /// Like [`listen`](Self::listen). During a flood it also calls `is_flooded` repeatedly, because the system may drop datagrams.
     #[expect(clippy::disallowed_methods, reason = "the shell reads the clock")]
-    pub fn listen_for_floods(
+    pub(crate) fn listen_for_floods(
         &self,
         stop: &Receiver<()>,
         mut callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,

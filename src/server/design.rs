@@ -5,10 +5,11 @@ use std::str::FromStr;
 use crate::error::StartError;
 
 /// The design of a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Design {
     /// Hirschberg and Sinclair's election, causal rooms, anti-entropy.
+    #[default]
     Ring,
     /// The Bully election, a sequencer, one total order.
     Sequencer,
@@ -19,14 +20,6 @@ pub enum Design {
 impl Design {
     /// All designs.
     pub const ALL: [Self; 3] = [Self::Ring, Self::Sequencer, Self::Raft];
-
-    /// Whether this program was built with this design.
-    pub fn is_built(self) -> bool {
-        match self {
-            Self::Ring => cfg!(feature = "ring"),
-            Self::Sequencer | Self::Raft => cfg!(feature = "replicated-log"),
-        }
-    }
 
     /// Its name, as in `--design`.
     pub fn name(self) -> &'static str {
@@ -44,15 +37,8 @@ impl Design {
     }
 
     /// Whether servers check each other's ports ([`Failover`](crate::server::Failover)).
-    pub fn checks_health(self) -> bool {
+    pub(crate) fn checks_health(self) -> bool {
         self == Self::Raft
-    }
-}
-
-impl Default for Design {
-    /// The first design that this program was built with.
-    fn default() -> Self {
-        if Self::Ring.is_built() { Self::Ring } else { Self::Raft }
     }
 }
 
@@ -60,10 +46,9 @@ impl FromStr for Design {
     type Err = StartError;
 
     fn from_str(text: &str) -> Result<Self, StartError> {
-        let built = || Self::ALL.into_iter().filter(|design| design.is_built());
-        built().find(|design| design.name() == text).ok_or_else(|| {
-            let built = built().map(Self::name).collect::<Vec<_>>().join(", ");
-            let problem = format!("the design {text:?} does not exist; this version has: {built}");
+        Self::ALL.into_iter().find(|design| design.name() == text).ok_or_else(|| {
+            let all = Self::ALL.map(Self::name).join(", ");
+            let problem = format!("the design {text:?} does not exist; this version has: {all}");
             StartError::Usage(problem)
         })
     }

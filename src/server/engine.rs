@@ -16,7 +16,6 @@ use std::time::Instant;
 
 use crate::domain::content::settings::Report;
 use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
-use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
 use crate::network::ConnId;
 use crate::server::ServerState;
@@ -101,7 +100,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     fn leadership<'a>(&'a self, core: &'a Core) -> Leadership<'a>;
 
     /// What prevents the election of a leader, in words for an operator.
-    fn waits_for(&self) -> Option<String> {
+    fn waits_for(&self, _core: &Core) -> Option<String> {
         None
     }
 
@@ -162,17 +161,6 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Whether the room or the conversation `room_id` exists.
     fn has_room(&self, core: &Core, room_id: &str) -> bool;
-
-    /// The name that the user or room `old` of data format 0 got, to stay apart from one that differs only in case.
-    fn kept_apart(&self, core: &Core, named: Named, old: &str) -> Option<Name> {
-        let name = (named == Named::Room && !Name::is_valid(old)).then(|| Name::with_checksum(old));
-        name.filter(|name| self.has_room(core, name) || core.managed_rooms.contains_key(&**name))
-    }
-
-    /// The hash of the password with which `user` logs in.
-    fn verifier(&self, _user: &str) -> Option<&str> {
-        None
-    }
 
     /// Whether `reader` may know of the room `room_id`.
     fn may_know(&self, _core: &Core, _reader: Reader, _room_id: &str) -> bool {

@@ -13,23 +13,18 @@ pub mod step;
 
 pub mod election;
 
-pub mod server_node;
+pub(crate) mod server_node;
 
 pub mod core;
 mod design;
 mod engine;
 
-#[cfg(feature = "ring")]
 pub mod ring;
 
-#[cfg(feature = "replicated-log")]
 pub mod replicated_log;
 
-#[cfg(feature = "replicated-log")]
 pub mod chat_state;
-#[cfg(feature = "replicated-log")]
 pub mod consensus;
-#[cfg(feature = "replicated-log")]
 mod packed;
 
 pub mod settings;
@@ -38,7 +33,6 @@ pub(crate) mod plans;
 pub mod planted;
 pub(crate) mod terms;
 pub mod threads;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod workers;
 
 #[cfg(any(test, fuzzing))]
@@ -48,16 +42,13 @@ pub(crate) mod test_cluster;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
-pub use crate::compat::paths::server::*;
 pub use crate::domain::ServerState;
 pub use core::failure_detector::FailureDetector;
 pub use core::health_checks::Failover;
 pub use core::neighbours::RingNeighbor;
-pub use core::time_sync::TimeSync;
+pub(crate) use core::time_sync::TimeSync;
 pub use design::Design;
 pub use election::ElectionModule;
-#[cfg(feature = "ring")]
 pub use ring::{metadata::MetadataStore, multicast::CausalMulticastHandler};
 pub use server_node::ServerNode;
 pub use step::{Flow, Step};

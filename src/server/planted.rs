@@ -160,17 +160,17 @@ pub fn plant_everywhere(_name: &str) -> bool {
 
 /// Whether `fault` is enabled for this thread or the whole process.
 #[cfg(any(test, feature = "planted-faults"))]
-pub fn is_planted(fault: Planted) -> bool {
+pub(crate) fn is_planted(fault: Planted) -> bool {
     PLANTED.get() == Some(fault) || EVERYWHERE.get() == Some(&fault)
 }
 
 /// Always false: this build has no planted faults.
 #[cfg(not(any(test, feature = "planted-faults")))]
-pub const fn is_planted(_fault: Planted) -> bool {
+pub(crate) const fn is_planted(_fault: Planted) -> bool {
     false
 }
 
-/// A fault that the laboratory's model must find. The released [`Planted`] cannot grow, so only [`plant_everywhere`] enables these.
+/// A fault that the laboratory's model must find. Only [`plant_everywhere`] enables these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString)]
 pub(crate) enum ChatFault {
     /// A message counts as stored when it enters the outbox of a site, so its repeat is acknowledged.

@@ -36,6 +36,7 @@ use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::replays::REPLAYS_MAX;
 use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine};
+use crate::server::settings::NodeConfig;
 use crate::server::step::{Flow, Step};
 use inbound::log_message;
 
@@ -48,9 +49,6 @@ mod peers;
 pub(crate) mod recovery;
 mod status;
 mod steps;
-
-#[doc(hidden)]
-pub use crate::compat::paths::server_node::*;
 
 /// The most servers named in an answer over UDP. The client learns the others from the first one.
 const ANSWER_SERVERS_MAX: usize = 8;
@@ -102,7 +100,6 @@ impl ServerNode {
     }
 
     /// The number of rooms that this server hosts, by `room_locations`.
-    #[cfg(feature = "ring")]
     pub fn number_of_rooms(&self) -> usize {
         let located = self.metadata_store().into_iter().flat_map(|it| it.room_locations().values());
         located.filter(|host| **host == self.core.server_id).count()

@@ -13,7 +13,8 @@ mod outside;
 mod retain;
 
 pub(crate) use outside::Outside;
-pub use retain::{Retain, RoomAge, parse_age};
+pub use retain::Retain;
+pub(crate) use retain::{RoomAge, parse_age};
 
 /// The number of applied entries after which a snapshot replaces them. So a restart replays at most this many after the
 /// snapshot, in a fraction of a second. A follower that was offline only briefly still finds the missing entries in the
@@ -48,7 +49,7 @@ pub struct Timing {
 
 impl Timing {
     /// How long a server of `design` follows a silent leader at least (designs `sequencer` and `raft`).
-    pub fn leader_timeout(&self, design: Design) -> Duration {
+    pub(crate) fn leader_timeout(&self, design: Design) -> Duration {
         match design {
             // The Bully chooses the candidate by rank, so the timeout needs no random part, and can be shorter.
             Design::Sequencer => self.raft.election_timeout * 3 / 5,

@@ -29,7 +29,6 @@ use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
-#[cfg(feature = "replicated-log")]
 use super::uploads::Uploads;
 use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
 use crate::domain::content::{FileHash, MembersContent};
@@ -154,9 +153,7 @@ pub(crate) fn copy_folder<R: Reader>(
     };
     let discard = |_: &StartError| _ = fs::remove_dir_all(&new);
     let (verified, blocks, reader) = repeat_if_changed(&log, copy).inspect_err(discard)?;
-    #[cfg(feature = "replicated-log")]
     let [source, files] = [from, to].map(Uploads::in_folder);
-    #[cfg(feature = "replicated-log")]
     let sound = source.copy_to(&files, |_| with_files).inspect_err(discard)?;
     let replace = || {
         fs::rename(&kept, &old)?;
@@ -166,7 +163,6 @@ pub(crate) fn copy_folder<R: Reader>(
     };
     replace().map_err(|error| unusable(&kept, "replace", error))?;
     blocks.remove_others(to)?;
-    #[cfg(feature = "replicated-log")]
     if with_files {
         let remedy = "all else was copied; back up again when the server has fetched it, or delete its message";
         let needed = reader.files();
@@ -204,7 +200,6 @@ pub(crate) fn check_file_names(folder: &Path) -> Result<(), StartError> {
 
 /// The result of `work` for the contents of `folder`. Unlike [`verify`] it reads only the blocks that `work` needs. `work` is repeated if
 /// the server may have removed one of them.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn with_stored<T>(
     folder: &Path,
     key: Option<&Key>,
@@ -214,7 +209,6 @@ pub(crate) fn with_stored<T>(
 }
 
 /// Like [`verify`], but reads no block of old messages.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn read_without_blocks<R: Reader>(
     folder: &Path,
     key: Option<&Key>,
@@ -223,7 +217,6 @@ pub(crate) fn read_without_blocks<R: Reader>(
 }
 
 /// Whether a server with a key has written the data folder `folder`.
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) fn needs_key(folder: &Path) -> bool {
     Identity::read(folder).is_ok_and(|identity| identity.is_some_and(|found| found.is_sealed()))
 }

@@ -62,7 +62,6 @@ impl DataFolder {
         segment::create_folder(path).map_err(|error| not_writable(path, error))?;
         close_to_others(path);
         let locks = lock(path)?;
-        #[cfg(feature = "replicated-log")]
         super::history::Database::check_name(&path.join(super::identity::HISTORY))?;
         // Before `node.json` is written, which would give the log other checksums.
         if !exists(&path.join("log"))? && exists(&path.join("log.old"))? {
@@ -119,7 +118,7 @@ impl DataFolder {
 
     /// The id of the stored data: 16 random hex digits, chosen when the folder was created. A new id means that the
     /// server has lost its data.
-    pub fn disk_id(&self) -> &str {
+    pub(crate) fn disk_id(&self) -> &str {
         &self.identity.disk_id
     }
 
@@ -135,7 +134,7 @@ impl DataFolder {
 
     /// Refuses a folder that was not written with the key of `seal`. A new log gets this key. Call it before anything of the log is
     /// read. Converts a log of data format 0.
-    pub fn check_seal(&mut self, seal: &Seal) -> Result<(), StartError> {
+    pub(crate) fn check_seal(&mut self, seal: &Seal) -> Result<(), StartError> {
         self.check_and_convert::<()>(seal)
     }
 
@@ -173,12 +172,12 @@ impl DataFolder {
     }
 
     /// Makes the checksums of the log.
-    pub fn log_seal(&self) -> Seal {
+    pub(crate) fn log_seal(&self) -> Seal {
         self.identity.log_seal(&self.seal)
     }
 
     /// Makes this start durable. The incarnation must not be sent to anyone before.
-    pub fn count_start(&self) -> Result<(), StartError> {
+    pub(crate) fn count_start(&self) -> Result<(), StartError> {
         self.identity.write(&self.path, &self.seal)
     }
 
@@ -191,7 +190,7 @@ impl DataFolder {
     /// aside, and a warning names the file and the line. The folder then gets a new [`disk_id`](Self::disk_id), so that
     /// the server counts as wiped. `make` is called again, since its value contains that id. A missing log is handled
     /// the same way. A disk that cannot be read is an error, not damage.
-    pub fn open_log<T>(
+    pub(crate) fn open_log<T>(
         &mut self,
         options: &LogOptions,
         on_damage: impl Fn(&T) -> OnDamage,
@@ -235,20 +234,14 @@ impl DataFolder {
         Ok((self.with_store(log), made))
     }
 
-    #[cfg(feature = "replicated-log")]
     fn with_store(&self, mut log: FileLog) -> FileLog {
         log.store = Some(super::history::DiskStore::new(&self.path, &self.identity, &self.seal));
         log
     }
 
-    #[cfg(not(feature = "replicated-log"))]
-    fn with_store(&self, log: FileLog) -> FileLog {
-        log
-    }
-
     /// Moves the log and its snapshots to another folder, because together they are incomplete. The next
     /// [`open_log`](Self::open_log) finds an empty log, and the server counts as wiped. Returns the new path.
-    pub fn set_log_aside(&mut self, rng: &mut fastrand::Rng) -> Result<PathBuf, StartError> {
+    pub(crate) fn set_log_aside(&mut self, rng: &mut fastrand::Rng) -> Result<PathBuf, StartError> {
         // Change the id first: a crash from here on must not leave an empty log under the old disk id.
         self.new_disk_id(true, rng)?;
         let name = |number| self.path.join(format!("log.incomplete-{number}"));
@@ -272,7 +265,7 @@ impl DataFolder {
 
     /// Durably chooses a new [`disk_id`](Self::disk_id), so that a server with a repaired log counts as wiped, or one that
     /// `has_new_log`. Call it *before* the repair: after a crash in between, the loss would go unnoticed.
-    pub fn new_disk_id(
+    pub(crate) fn new_disk_id(
         &mut self,
         has_new_log: bool,
         rng: &mut fastrand::Rng,
@@ -286,7 +279,7 @@ impl DataFolder {
     }
 
     /// Gives the log other checksums, so that no part of it counts that is put back later. Call it while the log is closed.
-    pub fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
+    pub(crate) fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
         if self.seal.has_key() && exists(&self.log_path())? {
             let (before, mut next) = (self.log_seal(), self.identity.clone());
             let log = self.log_path();

@@ -100,7 +100,6 @@ pub struct FileLog {
     disk: Arc<dyn Disk>,
     pub(super) options: LogOptions,
     /// The store beside the log, if that is in a [data folder](super::DataFolder).
-    #[cfg(feature = "replicated-log")]
     pub(crate) store: Option<super::history::DiskStore>,
 }
 
@@ -162,13 +161,12 @@ impl FileLog {
             tail: Some(tail).into(),
             disk,
             options,
-            #[cfg(feature = "replicated-log")]
             store: None,
         })
     }
 
     /// Whether the writer sleeps, so that it may have to be woken.
-    pub fn is_asleep(&self) -> bool {
+    pub(crate) fn is_asleep(&self) -> bool {
         self.asleep.load(Ordering::Relaxed)
     }
 
@@ -209,7 +207,7 @@ impl FileLog {
 
     /// Whether the writer has been busy with one write since there were `syncs` [syncs](Storage::syncs). A full disk does not count: there it
     /// retries.
-    pub fn hangs(&self, syncs: u64) -> bool {
+    pub(crate) fn hangs(&self, syncs: u64) -> bool {
         !self.is_asleep() && !self.faulty.load(Ordering::Relaxed) && self.syncs() == syncs
     }
 
@@ -443,7 +441,6 @@ impl FileLog {
 }
 
 impl Storage for FileLog {
-    #[cfg(feature = "replicated-log")]
     fn history(&self) -> Option<&dyn super::history::BlockStore> {
         Some(self.store.as_ref()?)
     }

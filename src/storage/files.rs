@@ -50,7 +50,6 @@ pub(crate) fn find(path: &Path) -> io::Result<Option<Metadata>> {
 
 /// Fails unless the system lets this process change the file at `path`, and read all of it. SQLite reports a failed read as a damaged
 /// database, and this tells the two apart. It releases the locks that SQLite holds on the file against other processes.
-#[cfg(feature = "replicated-log")]
 pub(crate) fn check_usable(path: &Path) -> io::Result<()> {
     io::copy(&mut own(options().read(true).write(true).open(path)?)?, &mut io::sink()).map(drop)
 }

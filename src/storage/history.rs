@@ -29,13 +29,14 @@ mod disk;
 mod memory;
 mod named;
 
-pub use database::{Database, StoreError};
-pub use disk::{DiskSource, DiskStore};
+pub use database::Database;
+pub(crate) use database::StoreError;
+pub(crate) use disk::DiskStore;
 pub use memory::MemoryStore;
 pub(super) use named::NamedBlocks;
 
 /// The longest block, compressed or not, in bytes: the longest message, and the rows before it.
-pub const BLOCK_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
+pub(crate) const BLOCK_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
 
 /// The first half of the `BLAKE2b` hash of a block. It covers the uncompressed bytes, which do not depend on a compressor's version.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

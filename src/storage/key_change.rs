@@ -36,7 +36,7 @@ type Hashes = BTreeMap<String, String>;
 
 /// The key with which a log was written so far.
 #[derive(Clone, Copy, Debug)]
-pub enum OldKey<'a> {
+pub(crate) enum OldKey<'a> {
     /// This key, or none.
     Known(Option<&'a Key>),
     /// Nobody has it any more. The log is trusted as it is.
@@ -45,7 +45,7 @@ pub enum OldKey<'a> {
 
 /// Gives the log in the data folder at `path` the checksums of the key `new` in place of the old ones. No server may use the
 /// folder. If it fails, the log is unchanged, or the same call can be repeated until it succeeds.
-pub fn change_key(path: &Path, old: OldKey, new: Option<&Key>) -> Result<(), StartError> {
+pub(crate) fn change_key(path: &Path, old: OldKey, new: Option<&Key>) -> Result<(), StartError> {
     let refuse =
         |problem: String| Err(StartError::Data { path: path.into(), problem, source: None });
     let Some(identity) = Identity::read(path)? else {

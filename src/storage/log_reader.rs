@@ -37,7 +37,7 @@ pub(super) enum Request {
 impl FileLog {
     /// The body of the thread `log-reader`: handles the requests and reports to `on_event`, until `stop` is signalled
     /// (see [`Threads::stopped`](crate::system::threads::Threads::stopped)). An error is final, and the server must stop.
-    pub fn run_reader(
+    pub(crate) fn run_reader(
         &self,
         stop: &Receiver<()>,
         mut on_event: impl FnMut(LogEvent),

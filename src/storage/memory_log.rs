@@ -15,7 +15,6 @@ use crate::domain::Message;
 pub struct MemoryLog {
     inner: Mutex<Inner>,
     /// The store for old messages beside this log; by default there is none.
-    #[cfg(feature = "replicated-log")]
     pub store: Option<super::history::MemoryStore>,
 }
 
@@ -40,7 +39,8 @@ impl MemoryLog {
     }
 
     /// An empty log that removes records only after the test has reported all earlier ones as [`synced`](Self::synced).
-    pub fn that_syncs() -> Self {
+    #[cfg(any(test, fuzzing))]
+    pub(crate) fn that_syncs() -> Self {
         let log = Self::default();
         log.inner.lock().forgettable = Some(Vec::new());
         log
@@ -84,18 +84,19 @@ impl MemoryLog {
     }
 
     /// Sets whether too much waits for the disk.
-    pub fn set_overfull(&self, is_overfull: bool) {
+    #[cfg(any(test, fuzzing))]
+    pub(crate) fn set_overfull(&self, is_overfull: bool) {
         self.inner.lock().is_overfull = is_overfull;
     }
 
     /// Sets the fault that the log reports.
-    pub fn set_fault(&self, fault: Option<&str>) {
+    #[cfg(any(test, fuzzing))]
+    pub(crate) fn set_fault(&self, fault: Option<&str>) {
         self.inner.lock().fault = fault.map(str::to_string);
     }
 }
 
 impl Storage for MemoryLog {
-    #[cfg(feature = "replicated-log")]
     fn history(&self) -> Option<&dyn super::history::BlockStore> {
         Some(self.store.as_ref()?)
     }

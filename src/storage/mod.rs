@@ -15,7 +15,7 @@ use crate::domain::Message;
 
 pub mod record;
 
-pub mod seal;
+pub(crate) mod seal;
 
 pub(crate) mod files;
 pub(crate) mod original;
@@ -23,37 +23,30 @@ pub mod segment;
 
 mod scan;
 
-pub mod recovery;
+pub(crate) mod recovery;
 
 mod places;
 
-pub mod packed_bytes;
+pub(crate) mod packed_bytes;
 pub mod snapshot;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod uploads;
 
-pub mod file_log;
+pub(crate) mod file_log;
 mod log_queue;
 
-pub mod log_reader;
+pub(crate) mod log_reader;
 
-pub mod memory_log;
+pub(crate) mod memory_log;
 
-#[cfg(feature = "replicated-log")]
 pub mod history;
-#[cfg(feature = "replicated-log")]
 use history::NamedBlocks;
-#[cfg(not(feature = "replicated-log"))]
-mod no_history;
-#[cfg(not(feature = "replicated-log"))]
-use no_history::NamedBlocks;
 
-pub mod data_folder;
+pub(crate) mod data_folder;
 mod first_format;
 mod identity;
-pub mod refusers;
+pub(crate) mod refusers;
 
-pub mod key_change;
+pub(crate) mod key_change;
 
 pub mod backup;
 pub mod stored;
@@ -63,15 +56,16 @@ pub(crate) mod objects;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use backup::Verified;
 pub(crate) use backup::check_file_names;
-pub use backup::{Reader, Verified, back_up, verify};
+pub use backup::{Reader, back_up, verify};
 pub use data_folder::DataFolder;
 pub use file_log::{FileLog, LogOptions};
-pub use key_change::{OldKey, change_key};
+pub(crate) use key_change::{OldKey, change_key};
 pub use memory_log::MemoryLog;
 pub use packed_bytes::PackedBytes;
 pub use recovery::OnDamage;
-pub use seal::Seal;
+pub(crate) use seal::Seal;
 pub use stored::Stored;
 
 /// Builds the contents of a snapshot. Called later, on a thread that may take its time.
@@ -185,7 +179,6 @@ pub trait Storage: Debug {
     }
 
     /// The store for old messages beside this log. Without one they stay in memory, and each snapshot contains them.
-    #[cfg(feature = "replicated-log")]
     fn history(&self) -> Option<&dyn history::BlockStore> {
         None
     }

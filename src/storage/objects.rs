@@ -17,11 +17,8 @@ use std::time::Duration;
 use crate::domain::Index;
 use crate::domain::content::FileHash;
 
-#[cfg(feature = "s3")]
 pub(crate) mod bucket;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod folder;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod generations;
 pub(crate) mod owner;
 

@@ -20,26 +20,21 @@ pub struct PackedBytes {
     /// The last piece, which is not full yet.
     last: Vec<u8>,
     crc: u32,
-    #[cfg(feature = "replicated-log")]
     blocks: Blocks,
 }
 
 /// Where the blocks are that some bytes name. It is no part of their value.
-#[cfg(feature = "replicated-log")]
 #[derive(Clone, Debug, Default)]
 struct Blocks(Option<std::sync::Arc<dyn super::history::BlockSource>>);
 
-#[cfg(feature = "replicated-log")]
 impl PartialEq for Blocks {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-#[cfg(feature = "replicated-log")]
 impl Eq for Blocks {}
 
-#[cfg(feature = "replicated-log")]
 impl PackedBytes {
     /// The store with the blocks that these bytes name, if they are a snapshot that was read from a data folder without a server.
     pub fn blocks(&self) -> Option<&std::sync::Arc<dyn super::history::BlockSource>> {

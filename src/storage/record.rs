@@ -46,7 +46,7 @@ pub fn encode(msg: &Message, out: &mut Vec<u8>) {
 }
 
 /// [`encode`] of a message that is serialised already.
-pub fn encode_json(json: &[u8], out: &mut Vec<u8>) {
+pub(crate) fn encode_json(json: &[u8], out: &mut Vec<u8>) {
     out.reserve(PREFIX_BYTES + json.len() + 1);
     let start = begin(out);
     out.extend_from_slice(json);
@@ -182,7 +182,7 @@ mod tests {
 
     prop_compose! {
         fn any_message()(
-            message_type in proptest::sample::select(MessageType::ALL),
+            message_type in proptest::sample::select(<MessageType as strum::VariantArray>::VARIANTS),
             message_id in "[!-~]{0,40}",
             names in any::<[String; 2]>(),
             content in any_content(),

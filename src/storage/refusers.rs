@@ -10,7 +10,7 @@ use super::{files, segment};
 use crate::domain::NodeId;
 
 /// The name of the folder.
-pub const FOLDER: &str = "no-guests";
+pub(crate) const FOLDER: &str = "no-guests";
 
 /// The folder `no-guests`. It exists only once a server was noted.
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct Refusers(PathBuf);
 
 impl Refusers {
     /// The one in the data folder at `data`.
-    pub fn in_folder(data: &Path) -> Self {
+    pub(crate) fn in_folder(data: &Path) -> Self {
         Self(data.join(FOLDER))
     }
 

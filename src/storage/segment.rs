@@ -38,12 +38,12 @@ pub fn file_name(number: u64) -> String {
 }
 
 /// The name of the file that marks segment `number` as the first one of the log, such as `00000003.first`.
-pub fn first_name(number: u64) -> String {
+pub(crate) fn first_name(number: u64) -> String {
     format!("{number:08}.first")
 }
 
 /// The name of the file which records that segment `number` has at least `bytes` bytes, such as `00000002.4983-bytes`.
-pub fn length_name(number: u64, bytes: u64) -> String {
+pub(crate) fn length_name(number: u64, bytes: u64) -> String {
     format!("{number:08}.{bytes}-bytes")
 }
 
@@ -83,7 +83,7 @@ pub fn list(folder: &Path) -> io::Result<Vec<u64>> {
 }
 
 /// The segments that `.first` files in `folder` mark as the first of the log, in ascending order.
-pub fn list_firsts(folder: &Path) -> io::Result<Vec<u64>> {
+pub(crate) fn list_firsts(folder: &Path) -> io::Result<Vec<u64>> {
     list_kind(folder, "first")
 }
 
@@ -129,12 +129,12 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Makes created, renamed and removed files in `folder` durable.
-pub fn sync_folder(folder: &Path) -> io::Result<()> {
+pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
 /// Creates `folder` and its missing parents, and syncs each new entry.
-pub fn create_folder(folder: &Path) -> io::Result<()> {
+pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
     }
@@ -152,7 +152,7 @@ pub fn create_folder(folder: &Path) -> io::Result<()> {
 
 /// Gives the file at `path` a second name, `<name>.damaged-<n>` with the first free `n`, and returns it. No file is
 /// overwritten, and after a crash the file has at least one of its names.
-pub fn link_aside(path: &Path) -> io::Result<PathBuf> {
+pub(crate) fn link_aside(path: &Path) -> io::Result<PathBuf> {
     let mut count = 1u64;
     loop {
         let mut name = path.as_os_str().to_owned();

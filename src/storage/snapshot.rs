@@ -39,7 +39,7 @@ use crate::error::StartError;
 /// larger pieces halved the write rate under full load while a snapshot was saved.
 pub(super) const PIECE_BYTES: usize = 1 << 20;
 /// The longest snapshot that is written, read, or accepted from another server, in bytes: the state after some 300 million messages.
-pub const BYTES_MAX: u64 = 64 << 30;
+pub(crate) const BYTES_MAX: u64 = 64 << 30;
 /// A longer file is read twice, so that a forged one cannot fill the memory: first only to check its seal.
 const UNCHECKED_BYTES_MAX: u64 = if cfg!(test) { 4096 } else { 64 << 20 };
 const NO_SEAL: &str = "its end is not a seal of this cluster's key";

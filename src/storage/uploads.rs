@@ -102,7 +102,6 @@ impl Uploads {
     }
 
     /// A file without a name, for an upload whose size is not known yet.
-    #[cfg(feature = "web")]
     pub(crate) fn spool(&self) -> io::Result<File> {
         tempfile::tempfile_in(self.0.parent().unwrap_or(&self.0))
     }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use rustix::process::{Resource, getrlimit};
 
 /// How to raise the limit, for messages.
-pub const THREADS_REMEDY: &str = "see vm.max_map_count, kernel.threads-max, `ulimit -u`, and pids.max or --pids-limit of a container";
+pub(crate) const THREADS_REMEDY: &str = "see vm.max_map_count, kernel.threads-max, `ulimit -u`, and pids.max or --pids-limit of a container";
 
 /// The memory maps of one thread: its stack and its signal stack, each with a guard page.
 const MAPS_A_THREAD: usize = 4;

@@ -77,7 +77,7 @@ impl fmt::Display for NodeLabel {
 
 /// Starts logging to standard error. Call it once per process. The level is `level`, or else `RUST_LOG`, or else info.
 /// Colours are used on a terminal without `NO_COLOR`. Fails when the system cannot start the writing thread.
-pub fn init(level: Option<LevelFilter>, label: NodeLabel) -> Result<(), StartError> {
+pub(crate) fn init(level: Option<LevelFilter>, label: NodeLabel) -> Result<(), StartError> {
     let mut builder = Builder::new();
     let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
         || std::env::var_os("TERM").is_some_and(|term| term == "dumb");
@@ -138,13 +138,13 @@ fn is_journal() -> bool {
 }
 
 /// The number of bytes that wait to be written, and of lines that were lost since the start.
-pub fn limit() -> Limit {
+pub(crate) fn limit() -> Limit {
     OUTPUT.limit()
 }
 
 /// Writes the remaining lines and then `last_words`. Gives up after a moment if standard error is blocked, so that the
 /// program can exit. Returns false, and does nothing, if [`init`] was not called.
-pub fn finish(last_words: Option<&dyn fmt::Display>) -> bool {
+pub(crate) fn finish(last_words: Option<&dyn fmt::Display>) -> bool {
     if !STARTED.load(Ordering::Relaxed) {
         return false;
     }
@@ -158,7 +158,7 @@ pub fn finish(last_words: Option<&dyn fmt::Display>) -> bool {
 }
 
 /// Starts logging for an interactive program: it logs nothing unless `RUST_LOG` is set.
-pub fn init_quiet() {
+pub(crate) fn init_quiet() {
     let _ = Builder::from_env(Env::default().default_filter_or("off")).try_init();
 }
 

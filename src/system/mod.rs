@@ -2,10 +2,9 @@
 //!
 //! Must not know: sockets, rooms, servers. `allocator.rs` is a module of `main.rs`, because it restarts the program.
 
-#[cfg(any(feature = "replicated-log", feature = "web"))]
 pub(crate) mod languages;
 pub mod limits;
-pub mod logging;
+pub(crate) mod logging;
 pub mod open_files;
 pub(crate) mod text;
 pub mod threads;

@@ -23,7 +23,7 @@ const SERVER_LEAST: u64 = 64;
 const SERVER_WANTS: usize = 10_000;
 
 /// How to raise the limit, for messages.
-pub const REMEDY: &str = "raise it: `ulimit -Hn` as root, LimitNOFILE= in a systemd unit, \
+pub(crate) const REMEDY: &str = "raise it: `ulimit -Hn` as root, LimitNOFILE= in a systemd unit, \
                           --ulimit nofile= for a container";
 
 /// The most files that this process may open after [`raise`].
@@ -44,7 +44,7 @@ pub fn raise() -> io::Result<u64> {
 
 /// How many connections a server accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Connections {
+pub(crate) struct Connections {
     /// The limit for all connections.
     pub most: usize,
     /// The limit for clients.
@@ -68,7 +68,7 @@ impl Connections {
 
 /// [`raise`]s the limit for a server with `wanted` clients, and returns how many connections it can accept. Logs a hint
 /// if that is too few for the wanted clients, or for ten thousand by default.
-pub fn raise_for_server(wanted: Option<usize>) -> Result<Connections, StartError> {
+pub(crate) fn raise_for_server(wanted: Option<usize>) -> Result<Connections, StartError> {
     let raised = raise();
     let limit = raised.as_ref().map_or_else(|_| now(), |most| *most);
     if let Err(error) = raised {

@@ -23,7 +23,8 @@ use crate::system::limits;
 /// This is address space. A thread only uses the memory that it has touched: 12 KiB in a reader that handled a client's
 /// join, of which 5 KiB are for the thread itself. A smaller stack would save no memory, and a client may send JSON
 /// that is 128 levels deep. Code without optimisation needs several times as much for that.
-pub const SMALL_STACK_BYTES: usize = if cfg!(debug_assertions) { 2 << 20 } else { 256 << 10 };
+pub(crate) const SMALL_STACK_BYTES: usize =
+    if cfg!(debug_assertions) { 2 << 20 } else { 256 << 10 };
 
 /// One in 16 threads is reserved for work that is not a client's: dials and the flusher.
 const SPARE: usize = 16;
@@ -73,7 +74,7 @@ impl Drop for Slot {
 }
 
 /// The current use of the thread limit.
-pub fn limit() -> Limit {
+pub(crate) fn limit() -> Limit {
     Limit {
         now: SLOTS.running.load(Ordering::Relaxed) as u64,
         most: SLOTS.most as u64,
@@ -143,7 +144,11 @@ impl Threads {
     }
 
     /// [`spawn`](Self::spawn) for a client. It fails earlier, so that clients cannot use up the threads that the server needs.
-    pub fn spawn_spare(&self, name: &str, body: impl FnOnce() + Send + 'static) -> io::Result<()> {
+    pub(crate) fn spawn_spare(
+        &self,
+        name: &str,
+        body: impl FnOnce() + Send + 'static,
+    ) -> io::Result<()> {
         self.spawn_in(SLOTS.take(SLOTS.most / SPARE)?, name, body)
     }
 
@@ -203,7 +208,7 @@ impl Threads {
     }
 
     /// Receives the report of the first thread that panicked.
-    pub fn panics(&self) -> &Receiver<String> {
+    pub(crate) fn panics(&self) -> &Receiver<String> {
         &self.inner.panics.1
     }
 

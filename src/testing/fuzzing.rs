@@ -44,7 +44,6 @@ pub fn frames(data: &[u8]) {
 }
 
 /// What a browser sends, or somebody in its place: first as a request of HTTP, then as WebSocket frames.
-#[cfg(feature = "web")]
 pub fn web(data: &[u8]) {
     use crate::gateway::web::request::Request;
 
@@ -52,7 +51,6 @@ pub fn web(data: &[u8]) {
         assert!(Request::parse(&data[..length - 1]).is_none(), "{request:?} was whole earlier");
     }
     crate::gateway::api::play(data);
-    #[cfg(feature = "oidc")]
     crate::server::workers::sign_on::oidc::claims::play(data);
     let decode = |bytes: usize| {
         let mut decoder = Decoder::new(4096);
@@ -75,7 +73,6 @@ fn read_message(msg: &Message) {
         assert_eq!(*msg, chat.to_message());
     }
     let content = &msg.content;
-    #[cfg(feature = "replicated-log")]
     crate::server::replicated_log::settings::Rules::play(content.text());
     let _ = (
         content.parse::<ClientJoin>(),
@@ -94,7 +91,6 @@ fn read_message(msg: &Message) {
 }
 
 /// Lets an IRC client send `data`. The client gets whole lines, of at most 512 bytes besides their tags.
-#[cfg(feature = "irc")]
 pub fn irc(data: &[u8]) {
     let lines = crate::gateway::irc::play(data);
     assert!(lines.is_empty() || lines.ends_with("\r\n"));
@@ -102,35 +98,6 @@ pub fn irc(data: &[u8]) {
     for line in lines.split("\r\n") {
         let rest = line.strip_prefix('@').and_then(|line| line.split_once(' '));
         assert!(rest.map_or(line, |(_, rest)| rest).len() <= 510, "{line:?}");
-    }
-}
-
-/// Lets a client of the first protocol send the lines of `data`. The node gets valid ids, and the client gets JSON.
-pub fn first(data: &[u8]) {
-    use crate::domain::ids::{Name, Named};
-    use crate::gateway::first::{Directory, FirstClient};
-    use crate::network::translator::Translator;
-
-    struct Known;
-    impl Directory for Known {
-        fn kept_apart(&self, _: Named, old: &str) -> Option<Name> {
-            (old == "Ops").then(|| Name::with_checksum(old))
-        }
-
-        fn verifier(&self, _: &str) -> Option<&str> {
-            Some("verifier")
-        }
-    }
-    let mut gateway = None;
-    let lines = data.split(|byte| *byte == b'\n').filter_map(|line| Message::decode(line).ok());
-    for (number, msg) in lines.enumerate() {
-        gateway = gateway.or_else(|| FirstClient::of(&msg, &"n1".into(), &Known));
-        let Some(gateway) = &gateway else { continue };
-        let Ok(request) = gateway.request(msg, number == 0, &Known) else { continue };
-        assert_eq!(request.check_id(), Ok(()));
-        gateway.translate(&request.to_frame(), &mut |line| {
-            assert!(serde_json::from_slice::<serde::de::IgnoredAny>(line).is_ok());
-        });
     }
 }
 
@@ -153,7 +120,6 @@ pub fn files(data: &[u8]) {
 
 /// Reads a value as people type it. What is accepted must read the same in its clean form.
 pub fn values(data: &[u8]) {
-    #[cfg(feature = "tls")]
     let _ = crate::network::tls::inspection::sight_of(&[data.into()], "chat.test");
     #[cfg(feature = "acme")]
     crate::network::tls::ordered::renewal_id(&data.into());
@@ -169,7 +135,6 @@ pub fn values(data: &[u8]) {
     if let Ok(reference) = text.parse::<crate::domain::content::quotation::Reference>() {
         assert_eq!(reference.to_string().parse(), Ok(reference));
     }
-    #[cfg(feature = "import")]
     let _ = crate::domain::message_link::links_in(&text).fold(0, |end, link| {
         assert!(end <= link.range.start && text[link.range.clone()].starts_with(link.page));
         link.range.end
@@ -187,11 +152,9 @@ pub fn values(data: &[u8]) {
     if let Ok(name) = input::name::room(&text) {
         assert_eq!(input::name::user(&name), Ok(name));
     }
-    #[cfg(feature = "tls")]
     if let Ok(token) = text.parse::<crate::cli::join_token::JoinToken>() {
         assert!(token.reveal().parse() == Ok(token));
     }
-    #[cfg(feature = "replicated-log")]
     {
         use crate::storage::objects::generations::{Generation, Manifest, chats::Chats};
         let _ = Generation::parse(crate::domain::ClusterId::default(), &text);
@@ -208,7 +171,6 @@ pub fn values(data: &[u8]) {
     for tag in input::language::accepted(text.split(',')) {
         assert!(tag.is_ascii() && input::language::check_tag(&tag).is_ok());
     }
-    #[cfg(feature = "replicated-log")]
     crate::system::languages::Language::best([&*text]).fill(&text, &[("a", &text)]);
     let _ = (input::secret_file::secret(&text), input::secret_file::login(&text));
     if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
@@ -222,13 +184,11 @@ pub fn values(data: &[u8]) {
 }
 
 /// Parses a search query, and looks for it in its own text.
-#[cfg(feature = "replicated-log")]
 pub fn query(data: &[u8]) {
     crate::search::check(&String::from_utf8_lossy(data));
 }
 
 /// Applies lines as the entries of a site. Its rooms must be readable for other sites then, and its snapshot must load.
-#[cfg(feature = "sites")]
 pub fn sites(data: &[u8]) {
     use crate::server::chat_state::ReplicatedStorage;
     let mut state = ReplicatedStorage::new();
@@ -241,11 +201,9 @@ pub fn sites(data: &[u8]) {
 
 /// Reads a text as Markdown, and as a typed line.
 pub fn markdown(data: &[u8]) {
-    #[cfg(feature = "import")]
     crate::cli::archive::prose::check(&String::from_utf8_lossy(data));
     crate::cli::typed_line::check(&String::from_utf8_lossy(data));
     crate::cli::markdown::check(&String::from_utf8_lossy(data));
-    #[cfg(feature = "replicated-log")]
     {
         use crate::domain::markup::plain::{Nobody, plain};
         plain(&String::from_utf8_lossy(data), &Nobody);
@@ -253,7 +211,6 @@ pub fn markdown(data: &[u8]) {
 }
 
 /// Reads a text for its mentions, as a header Range, as the path of a file, and as its name.
-#[cfg(all(feature = "replicated-log", feature = "web"))]
 pub fn sharing(data: &[u8]) {
     use crate::domain::ticket::{PREFIX, Ticket};
 
@@ -307,20 +264,17 @@ pub fn previews(data: &[u8]) {
 }
 
 /// Reads an export of Slack or Mattermost, or one file of it.
-#[cfg(feature = "import")]
 pub fn export(data: &[u8]) {
     let folder = tempfile::tempdir_in(memory()).expect("a folder");
     crate::import::test_readers::check(data, folder.path());
 }
 
 /// Reads a text in Slack's markup, and a message in Slack's format.
-#[cfg(feature = "import")]
 pub fn slack(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     assert!(crate::gateway::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
     let message = input::json::parse(data, usize::MAX).unwrap_or_default();
     crate::gateway::slack_text::markdown(&message, &());
-    #[cfg(feature = "slack")]
     crate::gateway::slack_text::bot_message::BotMessage::of(
         &message,
         &crate::gateway::slack_text::Imported::new(),
@@ -345,28 +299,20 @@ mod tests {
 
     const TARGETS: &[(&str, Target)] = &[
         ("cluster", cluster),
-        #[cfg(feature = "import")]
         ("export", export),
         ("files", files),
-        ("first", first),
         ("folder", folder),
         ("frames", frames),
         ("history", history),
-        #[cfg(feature = "irc")]
         ("irc", irc),
         ("markdown", markdown),
         #[cfg(feature = "previews")]
         ("previews", previews),
-        #[cfg(feature = "replicated-log")]
         ("query", query),
-        #[cfg(all(feature = "replicated-log", feature = "web"))]
         ("sharing", sharing),
-        #[cfg(feature = "sites")]
         ("sites", sites),
-        #[cfg(feature = "import")]
         ("slack", slack),
         ("values", values),
-        #[cfg(feature = "web")]
         ("web", web),
     ];
 

@@ -126,7 +126,7 @@ impl Entry {
     }
 
     /// Converts the entry to an event, which has no number yet.
-    pub fn into_event(self) -> TraceEvent {
+    pub(crate) fn into_event(self) -> TraceEvent {
         let Self { node, time_us, what } = self;
         let event = |kind| TraceEvent::new(time_us, node.as_str(), kind);
         match what {

@@ -32,9 +32,9 @@ use crate::domain::{self, NodeId};
 use crate::network::ConnId;
 
 /// How many pages can watch a server at the same time.
-pub const WATCHES_MAX: usize = 32;
+pub(crate) const WATCHES_MAX: usize = 32;
 /// How many of them can be pages of strangers.
-pub const STRANGERS_MAX: usize = 4;
+pub(crate) const STRANGERS_MAX: usize = 4;
 /// The most steps that are queued for one page.
 const STEPS_MAX: usize = 1024;
 /// The most memory that they may use, in bytes.
@@ -54,7 +54,7 @@ const ABOUT_SERVERS: [domain::Kind; 6] = [
 
 /// The destinations of a server's events: its trace file, and the pages that watch it.
 #[derive(Clone, Debug, Default)]
-pub struct Outputs(Arc<Inner>);
+pub(crate) struct Outputs(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -96,7 +96,7 @@ impl Inner {
 
 /// The status of a server at the moment when a page begins to watch it.
 #[derive(Debug)]
-pub struct Present {
+pub(crate) struct Present {
     /// The server.
     pub node: NodeId,
     /// Its run.
@@ -111,7 +111,7 @@ pub struct Present {
 
 impl Outputs {
     /// The outputs of a server that writes its trace to `file`, if there is one.
-    pub fn new(file: Option<QueueSink>) -> Self {
+    pub(crate) fn new(file: Option<QueueSink>) -> Self {
         let output = |sink| Output { id: FILE, is_stranger: false, sink };
         let sinks: Vec<Output> = file.into_iter().map(output).collect();
         let inner = Inner::default();
@@ -121,13 +121,18 @@ impl Outputs {
     }
 
     /// Whether events are recorded, for a file or for a page.
-    pub fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.0.is_on.load(Ordering::Relaxed)
     }
 
     /// Adds a page, perhaps of a stranger. Call it within a step, so that no event is missing after `present`. `None` if too many
     /// pages watch.
-    pub fn watch(&self, tracer: &Tracer, present: Present, is_stranger: bool) -> Option<Watch> {
+    pub(crate) fn watch(
+        &self,
+        tracer: &Tracer,
+        present: Present,
+        is_stranger: bool,
+    ) -> Option<Watch> {
         let Present { node, run, time_us, standing, parties } = present;
         let mut sinks = self.0.sinks.lock();
         let strangers = sinks.iter().filter(|output| output.is_stranger).count();
@@ -160,7 +165,7 @@ impl Outputs {
     }
 
     /// Ends the trace. Queued events are still written.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.0.sinks.lock().iter().for_each(|output| output.sink.close());
     }
 }
@@ -200,7 +205,6 @@ impl Watch {
     }
 
     /// The server's state and its time, if that is later than `known`.
-    #[cfg(feature = "web")]
     pub(crate) fn view_after(&self, known: Option<Instant>) -> Option<(Instant, View)> {
         self.outputs.0.view.lock().as_ref().filter(|(made, _)| Some(*made) > known).cloned()
     }
@@ -217,7 +221,7 @@ impl Drop for Watch {
 /// The part of `event` that a stranger may see: no texts, and no names of users or rooms.
 ///
 /// The code lists the fields that remain, so that a new field cannot leak.
-pub fn for_strangers(event: TraceEvent) -> TraceEvent {
+pub(crate) fn for_strangers(event: TraceEvent) -> TraceEvent {
     let has_clients = !event.clients.is_empty() || !event.session.is_empty();
     let is_about_servers = event
         .message_type

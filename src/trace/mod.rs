@@ -45,7 +45,7 @@ pub mod network;
 
 pub mod words;
 
-pub mod queue;
+pub(crate) mod queue;
 
 pub mod writer;
 
@@ -54,5 +54,6 @@ pub mod live;
 pub(crate) mod view;
 
 pub use event::{Kind, TraceEvent};
-pub use tracer::{Standing, Tracer};
-pub use writer::TraceFile;
+pub(crate) use tracer::Standing;
+pub use tracer::Tracer;
+pub(crate) use writer::TraceFile;

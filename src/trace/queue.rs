@@ -16,7 +16,7 @@ use super::tracer::Sink;
 const TAKEN_BYTES: usize = 128 * 1024;
 
 /// Creates a queue for at most `steps_max` steps, which use at most `bytes_max` bytes: the end for the steps, and the end for the thread.
-pub fn queue(steps_max: usize, bytes_max: usize) -> (QueueSink, QueueEnd) {
+pub(crate) fn queue(steps_max: usize, bytes_max: usize) -> (QueueSink, QueueEnd) {
     let (give, take) = bounded(steps_max);
     let shared = Arc::new(Shared::default());
     let sink =
@@ -74,7 +74,7 @@ fn weight(entries: &[Entry]) -> usize {
 
 /// Receives the events of steps.
 #[derive(Debug)]
-pub struct QueueEnd {
+pub(crate) struct QueueEnd {
     take: Receiver<Vec<Entry>>,
     shared: Arc<Shared>,
 }
@@ -82,7 +82,7 @@ pub struct QueueEnd {
 impl QueueEnd {
     /// Waits for the next events. Takes all that are queued, up to a limit. Empty if none comes within `limit`, `None` when the queue
     /// has ended.
-    pub fn next(&self, limit: Duration) -> Option<Vec<Entry>> {
+    pub(crate) fn next(&self, limit: Duration) -> Option<Vec<Entry>> {
         let mut entries = match self.take.recv_timeout(limit) {
             Ok(first) => first,
             Err(RecvTimeoutError::Timeout) => return Some(Vec::new()),
@@ -100,7 +100,7 @@ impl QueueEnd {
     }
 
     /// Returns the number of events that were lost since the last one that was queued, and counts from 0 again.
-    pub fn take_lost(&self) -> u64 {
+    pub(crate) fn take_lost(&self) -> u64 {
         self.shared.lost.swap(0, Ordering::Relaxed)
     }
 }

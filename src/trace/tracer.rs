@@ -158,7 +158,7 @@ impl Tracer {
     }
 
     /// Whether each message of a client is recorded, and what is sent to clients.
-    pub fn shows_texts(&self) -> bool {
+    pub(crate) fn shows_texts(&self) -> bool {
         self.sink.shows_texts()
     }
 

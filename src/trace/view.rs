@@ -3,11 +3,6 @@
 //! Events say what happened, and a view says what is. A server makes one every [`VIEW_EVERY`] while a page watches it. A view has a
 //! bounded size, and never contains the text of a message. Its names of users and rooms are removed [for strangers](View::without_names).
 
-#![cfg_attr(
-    not(all(feature = "web", feature = "ring", feature = "replicated-log")),
-    allow(dead_code, reason = "each design fills in its part, and only the page reads it")
-)]
-
 use std::time::Duration;
 
 use serde::Serialize;

@@ -9,9 +9,8 @@ use goldenscript::{Command, Context, Runner};
 use roundtable::domain::NodeId;
 use roundtable::domain::content::Liveness;
 use roundtable::network::transport::Outbox;
-use roundtable::server::core::failure_detector::{
-    DetectorEvent, DetectorTiming, FailureDetector, TimerType,
-};
+use roundtable::server::core::failure_detector::{DetectorEvent, FailureDetector, TimerType};
+use roundtable::server::settings::DetectorTiming;
 
 use crate::testkit::links::id_of;
 

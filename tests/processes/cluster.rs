@@ -163,7 +163,7 @@ fn a_hello_of_another_cluster_or_design_is_answered_with_an_error() {
         disk_id: "d".into(),
         incarnation: "n9.1-0000".into(),
         address: "127.0.0.1:1".into(),
-        version: "0".into(),
+        version: env!("CARGO_PKG_VERSION").into(),
         term: None,
         cluster_id: None,
         synced: None,

@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
-use roundtable::domain::content::Status;
+use roundtable::domain::content::ClusterStatus;
 
 use crate::accounts::log_in;
 use crate::support::cluster::{Cluster, free_address};
@@ -97,7 +97,7 @@ fn the_status_has_all_rooms_and_a_pipe_may_have_any_encoding() {
     let cluster = Cluster::start(1, &["--rooms", &rooms.join(",")]);
     wait_until("the status has all rooms", || {
         let json = done(&cluster, &["status", "--format", "JSON"], "").stdout;
-        let status: Status = serde_json::from_slice(&json).unwrap();
+        let status: ClusterStatus = serde_json::from_slice(&json).unwrap();
         let names = status.rooms.iter().map(|room| &room.room_id).filter(|name| *name != ROOM);
         (names.eq(&rooms) && status.next.is_none()).then_some(())
     });

@@ -3,7 +3,7 @@
 use std::fs;
 
 use roundtable::domain::content::{Deletion, Edit};
-use roundtable::domain::{Message, MessageType, TeamType};
+use roundtable::domain::{Kind, Message, MessageType};
 
 use crate::accounts::{done, log_in};
 use crate::support::cluster::{Cluster, Server};
@@ -69,7 +69,7 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     bob.wait_ack("e");
     let typo = alice.wait_for("the typo", |msg| msg.message_id == "d").seq.unwrap();
     let edit = Edit { index: typo, text: "it stays".into() };
-    bob.send(&Message::team(TeamType::Edit, "").with_id("f").in_room(ROOM).with_content(&edit));
+    bob.send(&Message::of(Kind::Edit, "").with_id("f").in_room(ROOM).with_content(&edit));
     bob.wait_ack("f");
     done(&cluster, 2, &["remove", "alice", "--messages"], "");
     drop(bob);

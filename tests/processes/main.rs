@@ -10,13 +10,10 @@ mod catch_up;
 mod cluster;
 mod command_line;
 mod erasure;
-#[cfg(feature = "irc")]
 mod irc;
 mod limits;
-mod old_clients;
 mod old_data;
 mod old_names;
-mod old_settings;
 mod raft_mishaps;
 mod raft_snapshots;
 mod restore;
@@ -30,8 +27,5 @@ mod support;
 mod systemd;
 mod terminal;
 mod time_sync;
-#[cfg(feature = "tls")]
 mod tls;
-mod upgrade;
-#[cfg(feature = "web")]
 mod web;

@@ -8,13 +8,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use roundtable::client::{ChatClient, ClientSettings, Event, Password};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings, Password};
+use roundtable::domain::{Kind, Message};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::old_clients::OldClient;
 use crate::store::blocks;
 use crate::support::cluster::{Server, free_address};
+use crate::support::wire::{Framing, RawClient};
 use crate::support::{DEADLINE, output_of, program, wait_until};
 
 /// An unpacked archive.
@@ -31,7 +32,74 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap()
 }
 
+/// The names that those of version 0.1 have become.
+const CONVERTED: [(&str, &str); 14] = [
+    ("Team Room", "team-room-fa3fff63"),
+    ("Design", "design"),
+    ("café", "caf-98ad42b5"),
+    ("会议室", "n-9d901c20"),
+    ("2026-plans", "n2026-plans-e59147ed"),
+    ("Ops", "ops-62b44a9f"),
+    ("design+dev", "design-dev-bb716134"),
+    ("Bob Smith", "bob-smith-fde0ea30"),
+    ("Carol", "carol"),
+    ("José", "jos-ae4e1968"),
+    ("李明", "n-4b3879b2"),
+    ("7of9", "n7of9-6391d730"),
+    ("Dana", "dana-bdeca686"),
+    ("erin.lee", "erin-lee-ab55c776"),
+];
+/// A `ring` cannot know whether another server has the same name in small letters.
+const CONVERTED_IN_RING: [(&str, &str); 2] =
+    [("Design", "design-cae35f06"), ("Carol", "carol-abffa3c7")];
+
+/// A connection that has logged in.
+struct Reader(RawClient);
+
+impl Reader {
+    fn join(address: std::net::SocketAddr, name: &str, content: Value) -> Self {
+        let mut reader = Self(RawClient::connect(address, Framing::Prefixed));
+        reader.0.send(&Message::of(Kind::ClientJoin, name).with_id("j").with_content(&content));
+        let welcome = reader.answer("j");
+        assert!(welcome["code"].is_null(), "{name}: {welcome}");
+        reader
+    }
+
+    fn answer(&mut self, id: &str) -> Value {
+        let is_notice = |msg: &Message| matches!(msg.kind(), Kind::Chat | Kind::Delete);
+        let answer = self.0.wait_for(id, |msg| msg.message_id == id && !is_notice(msg));
+        answer.content.parse().unwrap()
+    }
+
+    /// Sends a request, and returns the content of the answer.
+    fn ask(&mut self, kind: &str, room: &str, content: Value) -> Value {
+        let request =
+            json!({"type": kind, "message_id": kind, "room_id": room, "content": content});
+        self.0.send_frame(&request.to_string());
+        self.answer(kind)
+    }
+
+    /// Joins `room`, and returns all its messages.
+    fn history(&mut self, room: &str) -> Vec<Message> {
+        let joined = self.ask("JOIN_ROOM", room, json!({"history": 1000}));
+        let count = joined["history"].as_u64().unwrap_or_else(|| panic!("{room}: {joined}"));
+        let messages = self.0.chats(count as usize);
+        assert!(messages.iter().all(|msg| msg.room_id == room), "{messages:?}");
+        messages
+    }
+
+    fn leave(mut self) {
+        self.ask("CLIENT_LEAVE", "", json!({}));
+    }
+}
+
 impl Sample {
+    /// The present name of the user or room that was stored as `name`.
+    fn converted<'a>(&self, name: &'a str) -> &'a str {
+        let in_ring = CONVERTED_IN_RING.iter().filter(|_| self.expected["design"] == "ring");
+        in_ring.chain(&CONVERTED).find(|(old, _)| *old == name).map_or(name, |(_, new)| new)
+    }
+
     fn unpack(name: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let archive = format!("{}/tests/releases/data/{name}.tar.gz", env!("CARGO_MANIFEST_DIR"));
@@ -62,12 +130,12 @@ impl Sample {
         let log_in = |name: &str| {
             let account = list(&self.expected["accounts"]).iter().find(|it| it["name"] == name);
             let password = account.map(|it| it.get("password").unwrap_or(&it["tokens"][0]));
-            OldClient::join(server.address, name, json!({"password": password})).0
+            Reader::join(server.address, self.converted(name), json!({"password": password}))
         };
         let mut shown = BTreeSet::new();
         for room in list(&self.expected["rooms"]) {
             let mut reader = log_in(room["reader"].as_str().unwrap_or("reader"));
-            let found = reader.history(text(&room["name"]));
+            let found = reader.history(self.converted(text(&room["name"])));
             let wanted = list(&room["messages"]);
             let found_parts =
                 found.iter().map(|it| json!([it.message_id, it.content.text(), it.timestamp]));
@@ -146,7 +214,7 @@ fn format_0_is_verified_backed_up_restored_and_exported_without_a_change() {
 }
 
 #[test]
-fn the_library_and_the_client_reach_names_that_only_their_case_tells_apart() {
+fn names_that_only_their_case_told_apart_stay_apart() {
     let sample = Sample::unpack("07c76bc-raft");
     let mut server = sample.server("data", &[]);
     server.start();
@@ -155,16 +223,17 @@ fn the_library_and_the_client_reach_names_that_only_their_case_tells_apart() {
         list(&sample.expected[field]).iter().find(|it| it["name"] == name).unwrap()
     };
     for (user, room) in [("Dana", "Ops"), ("dana", "ops")] {
+        let (new_user, new_room) = (sample.converted(user), sample.converted(room));
         let password = Some(Password::new(text(&named("accounts", user)["password"])));
         let client =
-            ChatClient::new(ClientSettings { password, ..ClientSettings::new(user) }).unwrap();
+            ChatClient::new(ClientSettings { password, ..ClientSettings::new(new_user) }).unwrap();
         client.start_any(&[server.address.to_string()]).unwrap();
-        client.join_room(room);
-        client.send_message("new", room).unwrap();
+        client.join_room(new_room);
+        client.send_message("new", new_room).unwrap();
         let events = std::iter::from_fn(|| client.events().recv_timeout(DEADLINE).ok());
-        let shown = events.take_while(|event| !matches!(event, Event::Acked { .. }));
+        let shown = events.take_while(|event| !matches!(event, ClientEvent::Acked { .. }));
         let shown = shown.filter_map(|it| {
-            if let Event::Delivered(it) = it { Some((it.text, it.own)) } else { None }
+            if let ClientEvent::Delivered(it) = it { Some((it.text, it.own)) } else { None }
         });
         let old = list(&named("rooms", room)["messages"])
             .iter()
@@ -175,7 +244,14 @@ fn the_library_and_the_client_reach_names_that_only_their_case_tells_apart() {
         );
 
         let mut command = program();
-        command.args(["client", "--name", user, "--room", &format!("#{room}"), "--connect"]);
+        command.args([
+            "client",
+            "--name",
+            new_user,
+            "--room",
+            &format!("#{new_room}"),
+            "--connect",
+        ]);
         command.env("ROUNDTABLE_PASSWORD", text(&named("accounts", user)["password"]));
         let output = command.arg(server.address.to_string()).output().unwrap();
         let printed = String::from_utf8(output.stdout).unwrap();
@@ -201,7 +277,6 @@ fn a_conversion_that_fails_changes_nothing() {
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn format_0_gets_a_key_before_its_first_start() {
     let sample = Sample::unpack("07c76bc-sequencer");
     let key = sample.path("key");
@@ -217,39 +292,38 @@ fn format_1_opens_whole() {
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_3_open_whole() {
     check_release("db16485d");
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_4_open_whole() {
     check_release("f02c3316");
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_5_open_whole() {
     check_release("dcf98994");
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_6_open_whole() {
     check_release("23a963bd");
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_7_open_whole() {
     check_release("2de7ab6d");
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn the_folders_of_version_0_8_open_whole() {
     check_release("6d22a646");
+}
+
+#[test]
+fn the_folders_of_version_0_9_open_whole() {
+    check_release("b1966bda");
 }
 
 fn check_release(commit: &str) {
@@ -263,10 +337,8 @@ fn check_release(commit: &str) {
     run(&["verify", &backup.path("backup"), "--head", text(&backup.expected["head"])]);
     run(&["restore", &backup.path("backup"), &backup.path("data")]);
     backup.check("data", &[&["--recover", text(&backup.expected["cluster_id"])], &*key].concat());
-    if cfg!(feature = "tls") {
-        let sealed = Sample::unpack(&format!("{commit}-raft-key"));
-        sealed.check("data", &["--key-file", &sealed.path(text(&sealed.expected["key_file"]))]);
-    }
+    let sealed = Sample::unpack(&format!("{commit}-raft-key"));
+    sealed.check("data", &["--key-file", &sealed.path(text(&sealed.expected["key_file"]))]);
 }
 
 #[test]
@@ -314,11 +386,8 @@ fn snapshot_version_9_opens_whole() {
     // The address was set with the password, so it stays confirmed under a new one.
     let old = &sample.expected["accounts"][0]["password"];
     let login = json!({"password": old, "new_password": "another long phrase"});
-    let own = &OldClient::join(server.address, "bob", login).0.ask(
-        "MAIL",
-        "",
-        json!({"kind": "show"}),
-    )["own"];
+    let own =
+        &Reader::join(server.address, "bob", login).ask("MAIL", "", json!({"kind": "show"}))["own"];
     assert_eq!(json!([own["email"], own["confirmed"]]), json!(["bob@example.org", true]));
 }
 
@@ -328,7 +397,7 @@ fn snapshot_version_8_opens_whole() {
     output_of(&["verify", &sample.path("data")]);
     let server = sample.check("data", &[]);
     let login = json!({"password": sample.expected["accounts"][0]["password"]});
-    let mut bob = OldClient::join(server.address, "bob", login).0;
+    let mut bob = Reader::join(server.address, "bob", login);
     let room = &bob.ask("ROOMS", "board", json!({}))["rooms"][0];
     assert_eq!(
         json!([room["invited"], room["writing"], room["moderates"]]),

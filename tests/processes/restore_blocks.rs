@@ -230,7 +230,6 @@ fn a_lost_block_is_named_and_never_shortens_a_result() {
 }
 
 #[test]
-#[cfg(feature = "tls")]
 fn old_messages_stay_through_a_new_key_and_a_restore_with_it() {
     let (mut cluster, _) = with_blocks();
     cluster.stop_all();

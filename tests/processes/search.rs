@@ -23,7 +23,7 @@ fn page(client: &mut RawClient, query: &str, before: Option<u64>) -> SearchPage 
     wait_until("the index is complete", || {
         ask(client, query, before);
         let answer = client.wait_for("the answer", |msg| msg.message_id == "s");
-        assert!(answer.is_search(), "{answer:?}");
+        assert!(answer.kind() == roundtable::domain::Kind::Search, "{answer:?}");
         answer.content.parse().ok().filter(|page: &SearchPage| !page.incomplete)
     })
 }
@@ -139,7 +139,6 @@ fn all_pages_are_found_after_a_restart_also_if_the_index_was_removed_or_damaged(
 }
 
 #[test]
-#[cfg(feature = "ring")]
 fn the_design_ring_says_that_it_has_no_search() {
     let cluster = Cluster::start(1, &[]);
     let mut bob = RawClient::join(cluster.address(0), "bob");

@@ -140,7 +140,7 @@ fn a_term_from_the_future_does_not_stick() {
         disk_id: "d".into(),
         incarnation: "n9.1-0000".into(),
         address: "127.0.0.1:1".into(),
-        version: "0".into(),
+        version: env!("CARGO_PKG_VERSION").into(),
         term: Some(term(1 << 50)),
         cluster_id: None,
         synced: None,

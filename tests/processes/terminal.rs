@@ -1,6 +1,5 @@
 //! The client in a terminal, with a pseudo-terminal in place of the screen and the keyboard.
 
-#[cfg(feature = "irc")]
 mod with_irc;
 
 use std::fs::File;

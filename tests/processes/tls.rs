@@ -5,7 +5,7 @@ use std::path::Path;
 use roundtable::config::key_file::{create_key, given_key};
 use roundtable::network::tls::{Authority, ClientTls, Trust};
 use roundtable::network::{ConnectionManager, ConnectionSettings, TCPConnection};
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 use crate::support::cluster::Cluster;
 use crate::support::wire::UPGRADE;
@@ -43,7 +43,6 @@ fn a_pasted_invitation_is_all_that_a_client_needs() {
 }
 
 /// The first line of the answer to a request for `path`, over TLS.
-#[cfg(feature = "web")]
 fn get(conn: &TCPConnection, path: &str, more: &str) -> String {
     let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{more}\r\n");
     conn.write_raw(request.as_bytes(), DEADLINE).unwrap();
@@ -54,7 +53,6 @@ fn get(conn: &TCPConnection, path: &str, more: &str) -> String {
     conn.receive_raw(line).unwrap().expect("an answer")
 }
 
-#[cfg(feature = "web")]
 #[test]
 fn the_same_port_serves_https_and_web_sockets() {
     let folder = tempfile::tempdir().unwrap();
@@ -77,7 +75,6 @@ fn the_same_port_serves_https_and_web_sockets() {
     threads.stop();
 }
 
-#[cfg(feature = "web")]
 #[test]
 fn the_operator_sees_the_fingerprint_of_the_authority_that_all_servers_offer() {
     use sha2::{Digest, Sha256};

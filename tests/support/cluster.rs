@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use roundtable::domain::NodeId;
-use roundtable::domain::content::Status;
+use roundtable::domain::content::ClusterStatus;
 use tempfile::TempDir;
 
 pub(crate) use super::testkit::process::Server;
@@ -85,7 +85,7 @@ impl Server {
         self.has_ended() && self.log().contains(PORT_IS_TAKEN) && self.wait().is_some()
     }
 
-    pub(crate) fn status(&self) -> Option<Status> {
+    pub(crate) fn status(&self) -> Option<ClusterStatus> {
         ask_status(self.address)
     }
 

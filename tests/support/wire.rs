@@ -5,7 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use roundtable::domain::content::{
-    ClientJoin, ErrorContent, JoinRoom, Joined, Position, ServerStatus, Status,
+    ClientJoin, ClusterStatus, ErrorContent, JoinRoom, Joined, Position, ServerStatus,
 };
 use roundtable::domain::{Message, MessageType, Secret};
 use socket2::{Domain, Socket, Type};
@@ -214,7 +214,7 @@ impl RawClient {
     }
 
     /// Sends STATUS and returns the answer.
-    pub(crate) fn status(&mut self) -> Status {
+    pub(crate) fn status(&mut self) -> ClusterStatus {
         self.send(&self.message(MessageType::Status, "status"));
         let answer = self.wait_for("STATUS", |msg| msg.message_type == MessageType::Status);
         answer.content.parse().unwrap()
@@ -352,13 +352,13 @@ pub(crate) fn framed(framing: Framing, body: &[u8]) -> Vec<u8> {
 }
 
 /// The STATUS of the server at `address`; `None` if it does not answer.
-pub(crate) fn ask_status(address: SocketAddr) -> Option<Status> {
+pub(crate) fn ask_status(address: SocketAddr) -> Option<ClusterStatus> {
     let mut client = RawClient::try_connect(address, Framing::Lines).ok()?;
     client.try_send(&Message::new(MessageType::Status, "").with_id("status")).ok()?;
     client.next(Duration::from_secs(2)).ok()?.content.parse().ok()
 }
 
 /// The entry of the server `id` in `status`.
-pub(crate) fn server_in<'a>(status: &'a Status, id: &str) -> Option<&'a ServerStatus> {
+pub(crate) fn server_in<'a>(status: &'a ClusterStatus, id: &str) -> Option<&'a ServerStatus> {
     status.servers.iter().find(|server| server.id.as_str() == id)
 }

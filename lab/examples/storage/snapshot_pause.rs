@@ -29,14 +29,14 @@ fn main() {
         let mut join = message(MessageType::ClientJoin, number, "join")
             .with_content(&Registration { since: 1, ..Registration::default() });
         (join.seq, join.timestamp) = (Some(seq), Some(1));
-        storage.apply(&join.into());
+        storage.apply_entry(&join.into());
     }
     let mut log = EntryLog::new();
     log.reset_to(seq, None);
     for number in 0..messages {
         let entry: Entry = chat(&mut seq, number).into();
         log.insert(entry.clone());
-        storage.apply(&entry);
+        storage.apply_entry(&entry);
         log.pack(seq, UNPACKED_BYTES);
     }
     let end = seq;
@@ -52,7 +52,7 @@ fn main() {
             .collect();
         let begun = Instant::now();
         for chat in &chats {
-            storage.apply(chat);
+            storage.apply_entry(chat);
         }
         times[1].push(begun.elapsed() / u32::try_from(SESSIONS).unwrap_or(1));
         let begun = Instant::now();

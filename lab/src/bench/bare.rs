@@ -30,7 +30,7 @@ use super::speech::{PREFIX_BYTES, first_frame};
 use super::watch::PATIENCE;
 use roundtable::domain::Message;
 use roundtable::network::framing::Framing;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// The poller's key of the listener; the keys of connections follow it.
 const LISTENER: usize = 0;

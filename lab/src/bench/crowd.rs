@@ -114,7 +114,7 @@ struct Crowd {
 
 impl Crowd {
     fn arrive(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Self, Halt> {
-        let fitting = roundtable::open_files::most().saturating_sub(OTHER_FILES).max(1);
+        let fitting = roundtable::system::open_files::most().saturating_sub(OTHER_FILES).max(1);
         let per_process = people.div_ceil(settings.processes).min(fitting as usize);
         raise_open_files(per_process as u64 + OTHER_FILES)?;
         let cluster = start(settings, watch)?;

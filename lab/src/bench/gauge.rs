@@ -13,11 +13,11 @@ use crossbeam_channel::{Receiver, Sender, bounded};
 use rustix::param::clock_ticks_per_second;
 use rustix::time::{ClockId, clock_gettime};
 
-use roundtable::client::query_status_of_room;
-use roundtable::domain::content::Status;
+use roundtable::client::fetch_status_of_room;
+use roundtable::domain::content::ClusterStatus;
 use roundtable::error::StartError;
-use roundtable::open_files;
-use roundtable::threads::Threads;
+use roundtable::system::open_files;
+use roundtable::system::threads::Threads;
 
 /// The name of a room that does not exist, so that the STATUS about it is short.
 const NO_ROOM: &str = "-";
@@ -197,10 +197,10 @@ fn read(pids: &[u32], addresses: &[SocketAddr]) -> Reading {
         leader_changes: None,
         heartbeat_late_ms: None,
     };
-    let ask = |address: &SocketAddr| query_status_of_room(&address.to_string(), NO_ROOM, None).ok();
-    let answers: Option<Vec<Status>> = addresses.iter().map(ask).collect();
+    let ask = |address: &SocketAddr| fetch_status_of_room(&address.to_string(), NO_ROOM, None).ok();
+    let answers: Option<Vec<ClusterStatus>> = addresses.iter().map(ask).collect();
     if let Some(answers) = answers.filter(|answers| !answers.is_empty()) {
-        let late = |status: &Status| Some(status.heartbeat_lateness?.since_start_ms);
+        let late = |status: &ClusterStatus| Some(status.heartbeat_lateness?.since_start_ms);
         reading.syncs = Some((Instant::now(), answers.iter().map(|status| status.syncs).sum()));
         reading.leader_changes = answers.iter().filter_map(|status| status.leader_changes).max();
         reading.heartbeat_late_ms = answers.iter().filter_map(late).max();

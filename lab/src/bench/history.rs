@@ -26,7 +26,7 @@ use super::gauge::{cpu_of, peak_kib, resident_kib};
 use super::target::NO_ROOM;
 use super::watch::{Halt, Watch};
 use crate::local_cluster::{ClusterSettings, LocalCluster};
-use roundtable::client::query_status_of_room;
+use roundtable::client::fetch_status_of_room;
 use roundtable::error::StartError;
 
 mod against;
@@ -169,7 +169,7 @@ fn start_again(cluster: &mut LocalCluster, place: usize) -> Result<Asker, Halt> 
     let (address, begin) = (cluster.server(place).address(), Instant::now());
     cluster.server(place).start()?;
     let is_ready = || {
-        query_status_of_room(&address.to_string(), NO_ROOM, None)
+        fetch_status_of_room(&address.to_string(), NO_ROOM, None)
             .is_ok_and(|it| it.not_ready.is_none())
     };
     while !is_ready() {

@@ -12,7 +12,7 @@ use super::speech::Heard;
 use super::target::Target;
 use super::watch::{Halt, PATIENCE, Watch};
 use super::{BenchSettings, Workload};
-use roundtable::open_files;
+use roundtable::system::open_files;
 
 /// The members of a room.
 pub(super) const MEMBERS: usize = 50;

@@ -6,7 +6,7 @@ use super::gauge::Gauge;
 use super::watch::{Halt, Watch};
 use super::{BenchSettings, Servers, Workload};
 use crate::local_cluster::{ClusterSettings, LocalCluster, Place, ServerProcess};
-use roundtable::client::query_status_of_room;
+use roundtable::client::fetch_status_of_room;
 use roundtable::server::Design;
 
 /// The name of a room that does not exist, so that the STATUS about it is short.
@@ -46,7 +46,7 @@ impl Target {
                     connect.iter().map(|name| resolve(name)).collect::<Result<_, _>>()?;
                 let mut design = String::new();
                 for (address, name) in addresses.iter().zip(connect) {
-                    let status = query_status_of_room(&address.to_string(), NO_ROOM, None);
+                    let status = fetch_status_of_room(&address.to_string(), NO_ROOM, None);
                     let no_answer =
                         |error| Halt::failed(format!("no server answers at {name}: {error}"));
                     let status = status.map_err(no_answer)?;

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::control::Lesson;
 use roundtable::gateway::web::request::{Method, Request};
 use roundtable::network::accept_loop;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// The time limit of a read or a write.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -11,8 +11,8 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 
 use super::control::Lesson;
-use roundtable::client::{ChatClient, ClientSettings, query_status};
-use roundtable::threads::Threads;
+use roundtable::client::{ChatClient, ClientSettings, fetch_status};
+use roundtable::system::threads::Threads;
 
 /// The room where people talk.
 const ROOM: &str = "lobby";
@@ -133,7 +133,7 @@ impl Person {
         client.server_connection().is_none_or(|conn| conn.peer() != home)
             && client.unacknowledged().is_empty()
             && self.lesson.is_awake(self.home)
-            && query_status(&home.to_string(), "", None).is_ok_and(|it| it.not_ready.is_none())
+            && fetch_status(&home.to_string(), "", None).is_ok_and(|it| it.not_ready.is_none())
     }
 
     /// A new session, at home if possible. `None` if no server accepts it now.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser};
 use roundtable::cli::args::Format;
-use roundtable::input::duration;
+use roundtable::domain::input::duration;
 use roundtable::server::Design;
 
 use crate::torture::fault::Fault;
@@ -47,7 +47,12 @@ Examples:
 
 /// Roundtable's laboratory: demos, fault injection, simulation and benchmarks.
 #[derive(Debug, Parser)]
-#[command(name = "roundtable-lab", version, about)]
+#[command(
+    name = "roundtable-lab",
+    version,
+    about,
+    after_help = "It also has each command of roundtable, such as server."
+)]
 #[command(
     disable_help_subcommand = true,
     subcommand_required = true,
@@ -79,11 +84,10 @@ pub enum Subcommand {
     Bench(super::bench::BenchArgs),
     /// Simulate clusters with faults inside this process, and check the guarantees
     Sim(crate::sim::command::SimArgs),
+    /// Hold the servers to a model of the chat, with random histories
+    Model(Box<crate::model::command::ModelArgs>),
     /// Merge and draw the traces that servers wrote with --trace
     Trace(crate::trace::command::TraceArgs),
-    /// The chat itself: the laboratory starts its servers as processes of its own program.
-    #[command(flatten)]
-    Chat(roundtable::cli::args::Subcommand),
 }
 
 /// The options of `roundtable-lab demo`.
@@ -96,7 +100,6 @@ pub struct DemoArgs {
 
 /// The options of `roundtable-lab classroom`.
 #[derive(Args, Clone, Debug)]
-#[command(arg = vote_listen())]
 pub struct ClassroomArgs {
     /// Design to run: ring, sequencer or raft
     #[arg(long, default_value_t = Design::Ring)]
@@ -107,15 +110,9 @@ pub struct ClassroomArgs {
     /// Port of the pages on 127.0.0.1; 0 for a free one
     #[arg(long, default_value_t = 7100)]
     pub port: u16,
-}
-
-/// The id of `classroom --vote-listen`, which [`Line`](super::line::Line) reads.
-pub(super) const VOTE_LISTEN: &str = "vote-listen";
-
-fn vote_listen() -> clap::Arg {
-    let arg = clap::Arg::new(VOTE_LISTEN).long(VOTE_LISTEN).value_name("IP:PORT");
-    arg.value_parser(clap::value_parser!(SocketAddr))
-        .help("Also serve the voting page here, for the devices of the class, such as 0.0.0.0:7101")
+    /// Also serve the voting page here, for the devices of the class, such as 0.0.0.0:7101
+    #[arg(long, value_name = "IP:PORT")]
+    pub vote_listen: Option<SocketAddr>,
 }
 
 /// The options of `roundtable-lab torture`.

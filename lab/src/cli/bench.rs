@@ -11,8 +11,8 @@ use crate::bench::{self, BenchSettings, Progress, Servers, Workload, Writes};
 use roundtable::cli::args::Format;
 use roundtable::cli::{Outcome, complain, interrupted};
 use roundtable::config::{check_address, listed};
+use roundtable::domain::input::duration;
 use roundtable::error::StartError;
-use roundtable::input::duration;
 use roundtable::server::Design;
 
 /// The width of the progress bar, in characters.
@@ -40,6 +40,12 @@ pub enum BenchCommand {
     /// Measure how cost grows with members, rooms, servers, message size and history: tables and a chart
     #[command(after_help = super::growth::EXAMPLES)]
     Growth(GrowthArgs),
+    /// Measure memory, start, disk, reading, search and catch-up with millions of messages
+    #[command(after_help = super::history::EXAMPLES)]
+    History(super::history::HistoryArgs),
+    /// `peers` and `team`.
+    #[command(flatten)]
+    Comparison(super::peers::Comparison),
 }
 
 /// The options of `roundtable-lab bench`.
@@ -129,8 +135,11 @@ fn parse_writes(text: &str) -> Result<Writes, String> {
 
 /// Measures and prints. Fails if a guarantee was violated, or if the user stopped it.
 pub fn run(args: &BenchArgs) -> Result<Outcome, StartError> {
-    if let Some(BenchCommand::Growth(args)) = &args.command {
-        return super::growth::run(args);
+    match &args.command {
+        Some(BenchCommand::Growth(args)) => return super::growth::run(args),
+        Some(BenchCommand::History(args)) => return super::history::run(args),
+        Some(BenchCommand::Comparison(command)) => return super::peers::run(command.clone()),
+        None => {}
     }
     let settings = settings_of(args)?;
     let stopping = interrupted()?;

@@ -1,7 +1,5 @@
 //! `roundtable-lab classroom`: runs the [classroom] until the user presses ctrl-c.
 
-use std::net::SocketAddr;
-
 use super::args::ClassroomArgs;
 use crate::classroom::{self, ClassroomSettings};
 use roundtable::cli::{Outcome, interrupted};
@@ -10,21 +8,13 @@ use roundtable::say;
 
 /// Runs the lesson.
 pub fn run(args: &ClassroomArgs) -> Result<Outcome, StartError> {
-    run_with_class(args, None)
-}
-
-/// Runs the lesson, with the voting page also at `vote_listen`.
-pub(super) fn run_with_class(
-    args: &ClassroomArgs,
-    vote_listen: Option<SocketAddr>,
-) -> Result<Outcome, StartError> {
     let stopping = interrupted()?;
     let settings = ClassroomSettings {
         design: args.design.to_string(),
         servers: args.nodes.into(),
         port: args.port,
     };
-    classroom::run_with_class(&settings, vote_listen, &stopping, |addresses| {
+    classroom::run(&settings, args.vote_listen, &stopping, |addresses| {
         say!("{} servers run, design {}. Stop them with ctrl-c.\n", settings.servers, args.design);
         say!("The diagram, with buttons:  {}", addresses.teacher);
         say!("The class votes here:       {}", addresses.class);

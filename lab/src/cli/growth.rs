@@ -12,8 +12,8 @@ use crate::bench::growth::table::Growth;
 use crate::bench::growth::{self, Axis, GrowthSettings, plot};
 use roundtable::cli::args::Format;
 use roundtable::cli::{Outcome, complain, interrupted};
+use roundtable::domain::input::duration;
 use roundtable::error::StartError;
-use roundtable::input::duration;
 use roundtable::server::Design;
 use roundtable::show;
 
@@ -135,7 +135,7 @@ mod tests {
                 Some(BenchCommand::Growth(args)) => {
                     settings_of(&args).map_err(|error| error.to_string())
                 }
-                None => panic!("no growth"),
+                _ => panic!("no growth"),
             },
             other => panic!("{other:?}"),
         }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
-use clap::{Args, Command};
+use clap::Args;
 
 use super::bench::Show;
 use crate::bench::history;
@@ -12,11 +12,8 @@ use roundtable::cli::{Outcome, complain, interrupted};
 use roundtable::error::StartError;
 use roundtable::show;
 
-/// The name of the command.
-pub(super) const NAME: &str = "history";
-
 /// The examples below the help.
-const EXAMPLES: &str = "\
+pub(super) const EXAMPLES: &str = "\
 Starts servers of the design raft in a temporary folder (under TMPDIR) that is removed at the end.
 It needs 3 GB for 10 million messages. Use a release build and an idle machine.
 Exit code 1 if an answer was wrong; a missed goal is only marked.
@@ -27,7 +24,7 @@ Examples:
 
 /// The options of `roundtable-lab bench history`.
 #[derive(Args, Clone, Debug)]
-pub(super) struct HistoryArgs {
+pub struct HistoryArgs {
     /// Numbers of stored messages at which to measure; a wiped server fetches the first
     #[arg(long, value_name = "COUNT,…", value_delimiter = ',', default_value = "1000000,10000000")]
     #[arg(value_parser = clap::value_parser!(u32).range(1000..=1_000_000_000))]
@@ -38,15 +35,6 @@ pub(super) struct HistoryArgs {
     /// Only compare the index and the searches with those of another build of roundtable
     #[arg(long, value_name = "FILE")]
     against: Option<PathBuf>,
-}
-
-/// The command with its options.
-pub(super) fn command() -> Command {
-    HistoryArgs::augment_args(Command::new(NAME))
-        .about(
-            "Measure memory, start, disk, reading, search and catch-up with millions of messages",
-        )
-        .after_help(EXAMPLES)
 }
 
 /// Measures and prints. Fails if an answer was wrong, or if the user stopped it.

@@ -11,8 +11,8 @@ use super::bench::Show;
 use crate::bench::watch::{Halt, Watch};
 use crate::bench::{crowd, peers, team};
 use roundtable::cli::{Outcome, complain, interrupted};
+use roundtable::domain::input::duration;
 use roundtable::error::StartError;
-use roundtable::input::duration;
 use roundtable::network::tls::Trust;
 use roundtable::show;
 
@@ -35,7 +35,7 @@ Examples:
 
 /// The commands.
 #[derive(Clone, Debug, Subcommand)]
-pub(super) enum Comparison {
+pub enum Comparison {
     /// Run Roundtable in turn with Redis, NATS, JetStream, etcd and InspIRCd, and print the ratios
     #[command(after_help = PEERS_EXAMPLES)]
     Peers(PeersArgs),
@@ -49,7 +49,7 @@ pub(super) enum Comparison {
 
 /// The options of `roundtable-lab bench peers`.
 #[derive(Args, Clone, Debug)]
-pub(super) struct PeersArgs {
+pub struct PeersArgs {
     /// Loads to run [default: all]
     #[arg(value_name = "LOAD", value_parser = PossibleValuesParser::new(peers::LOADS.map(|load| load.name)))]
     loads: Vec<String>,
@@ -66,7 +66,7 @@ pub(super) struct PeersArgs {
 
 /// The options of `roundtable-lab bench team`.
 #[derive(Args, Clone, Debug)]
-pub(super) struct TeamArgs {
+pub struct TeamArgs {
     /// Numbers of people, each a multiple of 50; the first that misses the goal ends the measurement [default: 1000 to 16000]
     #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
     people: Vec<usize>,

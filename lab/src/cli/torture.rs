@@ -9,8 +9,8 @@ use crate::torture::report::Report;
 use crate::torture::{self, Progress, TortureSettings};
 use roundtable::cli::render::{Style, counted};
 use roundtable::cli::{Outcome, complain, interrupted};
+use roundtable::domain::visible::visible;
 use roundtable::error::StartError;
-use roundtable::visible::visible;
 use roundtable::{say, show};
 
 /// The width of the progress bar, in characters.

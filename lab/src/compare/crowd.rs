@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, Sender, bounded, select, tick};
 use parking_lot::Mutex;
 
-use roundtable::client::{ChatClient, ClientSettings, Event};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
 use roundtable::error::StartError;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// The room of all clients.
 const ROOM: &str = "lobby";
@@ -208,7 +208,7 @@ impl Member {
             select! {
                 recv(events) -> event => {
                     let Ok(event) = event else { return };
-                    let acked = matches!(event, Event::Acked { .. });
+                    let acked = matches!(event, ClientEvent::Acked { .. });
                     let port = acked.then(|| client.server_connection().map_or(0, |conn| conn.peer().port()));
                     record.lock().note(event, port.unwrap_or(0), epoch);
                     if acked {
@@ -243,17 +243,17 @@ impl Record {
         }
     }
 
-    fn note(&mut self, event: Event, port: u16, epoch: Instant) {
+    fn note(&mut self, event: ClientEvent, port: u16, epoch: Instant) {
         let now = Instant::now();
         match event {
-            Event::Delivered(delivery) => {
+            ClientEvent::Delivered(delivery) => {
                 *self.shown.entry(delivery.message_id).or_default() += 1;
                 if let Ok(micros) = delivery.text.parse() {
                     let said = Duration::from_micros(micros);
                     self.notes.deliveries.push((now - epoch).saturating_sub(said));
                 }
             }
-            Event::Acked { message_id } => {
+            ClientEvent::Acked { message_id } => {
                 self.notes.acked_by.push(port);
                 match self.said.remove(&message_id) {
                     Some(said) => self.notes.acks.push(now - said),
@@ -261,7 +261,7 @@ impl Record {
                 }
                 self.acked.insert(message_id);
             }
-            Event::Joined { .. } => self.joined = true,
+            ClientEvent::Joined { .. } => self.joined = true,
             _ => {}
         }
     }

@@ -5,8 +5,8 @@
 use std::time::Instant;
 
 use roundtable::cli::render::Style;
+use roundtable::domain::visible::visible;
 use roundtable::say;
-use roundtable::visible::visible;
 
 /// The subject of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use roundtable::client::{ChatClient, ClientSettings, Event};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
 use roundtable::error::StartError;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// A message that the client sent.
 #[derive(Clone, Copy, Debug, Default)]
@@ -95,15 +95,15 @@ impl Drop for Talker {
 }
 
 impl Memory {
-    fn note(&mut self, event: Event) {
+    fn note(&mut self, event: ClientEvent) {
         match event {
-            Event::Delivered(delivery) => {
+            ClientEvent::Delivered(delivery) => {
                 *self.shown.entry(delivery.message_id).or_default() += 1;
             }
-            Event::Acked { message_id } => {
+            ClientEvent::Acked { message_id } => {
                 self.own.entry(message_id).or_default().acked = Some(Instant::now());
             }
-            Event::Reconnected { server, .. } | Event::Moved { server, .. } => {
+            ClientEvent::Reconnected { server, .. } | ClientEvent::Moved { server, .. } => {
                 self.moves.push(server);
             }
             _ => {}

@@ -10,7 +10,6 @@ use super::driver::{Checked, Driver, Finding, Ms};
 use super::requests::with_role;
 use super::screen::Screen;
 use super::session::{Answer, Session, frame, token_of};
-use super::upgrade::VERSION;
 
 /// How long an answer may take, with the faults that come in between.
 pub(super) const ANSWER_LIMIT: Ms = 90_000;
@@ -149,15 +148,7 @@ impl Clients {
     /// Whether the next server of `site` has finished the upgrade, and what its status says of its operation.
     pub(super) fn has_finished_upgrade(&mut self, site: Site) -> Checked<(bool, Value)> {
         let operation = self.order(site, "STATUS", json!({}))?["operation"].take();
-        let is_finished = match operation["data_version"].as_str() {
-            _ if operation["upgrade"].is_object() => false,
-            Some(version) => version == VERSION,
-            // A simulated server reports no version, and no upgrade while it replays its first entries.
-            None => {
-                let check = json!({"check": true, "values": {"retain-room": "any=forever"}});
-                !self.ask_as_operator(site, "SETTINGS", check)?.needs_upgrade()
-            }
-        };
+        let is_finished = !operation["upgrade"].is_object();
         Ok((is_finished, operation))
     }
 

@@ -2,11 +2,11 @@
 //!
 //! The rules: a message is deleted when it has reached its retention, and a scheduled one is posted when it is due, both by the true
 //! time. After a jump that may take longer. A request for the messages since a time returns each message with that timestamp.
-//! The [trial] of an upgrade ends by the same rules, a message [repeats], and mails keep to [quiet] days.
+//! A [room](longer_room) is kept longer, a message [repeats], and mails keep to [quiet] days.
 
+mod longer_room;
 mod quiet;
 mod repeats;
-mod trial;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -40,7 +40,6 @@ pub(crate) enum Step {
     Schedule(u64),
     Time(TimeStep),
     SayInRoom,
-    FinishUpgrade,
     /// For this many days, or for ever.
     KeepRoom(Option<u64>),
     /// Each day, at this hour in Berlin.
@@ -53,16 +52,8 @@ pub(crate) enum Step {
 
 impl Step {
     pub(super) fn names() -> Vec<&'static str> {
-        let own = [
-            "Say",
-            "Schedule",
-            "SayInRoom",
-            "FinishUpgrade",
-            "KeepRoom",
-            "Repeat",
-            "SynchroniseUntil",
-            "QuietDays",
-        ];
+        let own =
+            ["Say", "Schedule", "SayInRoom", "KeepRoom", "Repeat", "SynchroniseUntil", "QuietDays"];
         TimeStepKind::VARIANTS.iter().map(Into::into).chain(own).collect()
     }
 
@@ -71,7 +62,6 @@ impl Step {
             Self::Say => "Say",
             Self::Schedule(_) => "Schedule",
             Self::SayInRoom => "SayInRoom",
-            Self::FinishUpgrade => "FinishUpgrade",
             Self::KeepRoom(_) => "KeepRoom",
             Self::Repeat(_) => "Repeat",
             Self::SynchroniseUntil(_) => "SynchroniseUntil",
@@ -90,7 +80,6 @@ impl fmt::Display for Step {
             }
             Self::Time(step) => write!(f, "{step}"),
             Self::SayInRoom => write!(f, "ann posts a message in {ROOM}"),
-            Self::FinishUpgrade => write!(f, "the upgrade is finished"),
             Self::KeepRoom(Some(days)) => write!(f, "{ROOM} is kept for {days} days"),
             Self::Repeat(hour) => write!(f, "ann lets a message repeat at {hour}:00 in Berlin"),
             Self::SynchroniseUntil(day) => write!(f, "day {day} begins, as a time server confirms"),
@@ -111,7 +100,7 @@ pub(super) fn draw(seed: u64) -> Story {
         steps.extend((rng.u8(..4) == 0).then_some(Step::Schedule(minutes)));
         steps.push(Step::Time(step));
     }
-    trial::add_steps(&mut steps, &mut stream(seed, "upgrade", 0));
+    longer_room::add_steps(&mut steps, &mut stream(seed, "room", 0));
     repeats::add_steps(&mut steps, &mut stream(seed, "repeats", 0));
     Story { stage: Stage::Clocks, seed, actions: steps.into_iter().map(Action::Clock).collect() }
 }
@@ -135,10 +124,6 @@ struct Player {
     last: Number,
     /// How long the room keeps its messages. `None` is for ever.
     room_age_ms: Option<u64>,
-    /// Whether the upgrade's end was ordered or seen.
-    is_finished: bool,
-    /// Whether the order came while a clock was wrong.
-    is_finished_amid_jump: bool,
     repeating: Option<repeats::Repeating>,
     quiet: Option<quiet::Quiet>,
 }
@@ -149,8 +134,6 @@ pub(super) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
         written: BTreeMap::new(),
         last: 0,
         room_age_ms: Some(RETENTION_MS),
-        is_finished: false,
-        is_finished_amid_jump: false,
         repeating: None,
         quiet: None,
     };
@@ -184,8 +167,7 @@ impl Player {
         self.clients.add_account("bob", Role::Member, 0)?;
         self.clients.sessions.remove("bob");
         self.clients.add_account("ann", Role::Member, 0)?;
-        self.ask("ROOM", "", json!({"title": ROOM}))?;
-        self.await_trial()
+        self.ask("ROOM", "", json!({"title": ROOM})).map(drop)
     }
 
     /// A request of ann that must succeed.
@@ -226,7 +208,6 @@ impl Player {
                 self.ask("TIMER", CONVERSATION, timer).map(|_| Some(due_ms))?
             }
             Step::Time(step) => return self.change_time(step).map(|()| Ending::Allowed),
-            Step::FinishUpgrade => return self.finish_upgrade().map(|()| Ending::Allowed),
             Step::KeepRoom(days) => return self.keep_room(days),
             Step::Repeat(hour) => return self.repeat_at(hour),
             Step::QuietDays(weekday) => return self.set_quiet_days(weekday),
@@ -279,7 +260,7 @@ impl Player {
         let end = self.clients.driver.now() + ANSWER_LIMIT;
         loop {
             let history = self.history(0)?;
-            match self.compare(&history)?.or(self.compare_trial()?).or(self.compare_repeats()?) {
+            match self.compare(&history)?.or(self.compare_repeats()?) {
                 None => return self.check_timestamps(&history),
                 Some(late) if self.clients.driver.now() > end => return Err(late),
                 Some(_) => self.clients.pause(REACTION)?,

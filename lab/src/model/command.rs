@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Parser;
+use clap::Args;
 use clap::builder::PossibleValuesParser;
 use roundtable::cli::{Outcome, interrupted};
 use roundtable::error::StartError;
@@ -28,9 +28,9 @@ Examples:
   roundtable-lab model --story target/model/raft-7.json";
 
 /// Hold the servers to a model of the chat, with random histories
-#[derive(Debug, Parser)]
-#[command(name = "model", after_help = EXAMPLES)]
-pub(crate) struct ModelArgs {
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub struct ModelArgs {
     /// What plays the histories
     #[arg(
         long,

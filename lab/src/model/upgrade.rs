@@ -12,8 +12,8 @@ use super::chat::Site;
 use super::settings::Settings;
 use super::story::{Event, Stage};
 
-/// The version whose rules a finished upgrade has.
-pub(super) const VERSION: &str = "0.9";
+/// Whether this release has rules that the previous one lacks. Without new rules, an upgrade has no trial.
+pub(super) const HAS_TRIAL: bool = false;
 /// The cause of a refusal that a finished upgrade would end.
 pub(super) const NEEDS_UPGRADE: &str = "needs_upgrade";
 /// A trial ends by itself after this many days.
@@ -69,10 +69,9 @@ fn keeps_a_room_longer(values: &BTreeMap<String, String>) -> bool {
 }
 
 impl Upgrade {
-    /// Real servers found a chat with the newest rules, and simulated ones with the oldest.
+    /// A new chat has the newest rules.
     pub(super) fn new(stage: Stage) -> Self {
-        let progress = if stage == Stage::Torture { Progress::Finished } else { Progress::OnTrial };
-        let of_sites = (0..stage.sites()).map(|site| (site, progress)).collect();
+        let of_sites = (0..stage.sites()).map(|site| (site, Progress::Finished)).collect();
         Self { of_sites, in_backups: BTreeMap::new(), first: 0, days: 0, is_used: false }
     }
 
@@ -116,7 +115,9 @@ impl Upgrade {
         self.is_used |= matches!(event, Event::FinishUpgrade(_) | Event::Release(_));
         match *event {
             Event::FinishUpgrade(site) => _ = self.of_sites.insert(site, Progress::Finished),
-            Event::Release(ReleaseStep::Upgrade) => _ = self.of_sites.insert(0, Progress::OnTrial),
+            Event::Release(ReleaseStep::Upgrade) if HAS_TRIAL => {
+                _ = self.of_sites.insert(0, Progress::OnTrial)
+            }
             Event::BackUp(site) => _ = self.in_backups.insert(site, self.at(site)),
             Event::RollBack(site) | Event::Restore(site) => {
                 self.of_sites.insert(site, self.in_backups[&site]);
@@ -153,6 +154,7 @@ mod tests {
     #[test]
     fn a_room_is_kept_longer_only_at_a_site_that_has_finished() {
         let mut situation = Situation::new(Stage::Sites);
+        situation.upgrade.of_sites.values_mut().for_each(|progress| *progress = Progress::OnTrial);
         let forever = set("retain-room", "plans=forever");
         for (event, is_refused) in [
             (Event::BackUp(1), false),

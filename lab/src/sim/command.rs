@@ -20,7 +20,7 @@ use roundtable::error::StartError;
 use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;
 use roundtable::server::settings::Retain;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 use roundtable::{note, say};
 
 /// The number of lines of the trace to print for a failing seed.

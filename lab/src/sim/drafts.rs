@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::agenda::Micros;
 use roundtable::domain::content::{HistoryPage, Joined, Position};
-use roundtable::domain::{Index, Message, MessageType, TeamType};
+use roundtable::domain::{Index, Kind, Message, MessageType};
 
 /// The room of the drafts.
 pub(super) const ROOM: &str = "drafts";
@@ -158,7 +158,7 @@ impl Screen {
             return Ok(());
         }
         let index = msg.seq.unwrap_or_default();
-        if msg.team_type() == Some(TeamType::Update) {
+        if msg.kind() == Kind::Update {
             return self.update(index, msg, drafts);
         }
         if msg.message_type == MessageType::Chat {

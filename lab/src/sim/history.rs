@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::agenda::Micros;
-use roundtable::client::Event;
+use roundtable::client::ClientEvent;
 
 /// An act of a session, or something that it received.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -152,14 +152,14 @@ impl HistoryAnswer {
     }
 
     /// Whether `event` belongs to an answer. The last message also returns the act to record.
-    pub fn take(&mut self, event: &Event) -> Option<Option<Act>> {
+    pub fn take(&mut self, event: &ClientEvent) -> Option<Option<Act>> {
         match event {
-            Event::Since { count, more, .. } => {
+            ClientEvent::Since { count, more, .. } => {
                 (self.left, self.is_last_page) = (*count, !more);
                 self.end_answer();
                 Some(None)
             }
-            Event::Delivered(shown) if self.left > 0 => {
+            ClientEvent::Delivered(shown) if self.left > 0 => {
                 self.left -= 1;
                 let (room, last) = (shown.room.clone(), shown.text.clone());
                 Some(self.end_answer().map(|asked| Act::ReadUpTo { room, asked, last }))
@@ -186,8 +186,8 @@ mod tests {
     #[test]
     fn an_answer_that_comes_after_the_next_question_counts_from_the_first_one() {
         let mut answer = HistoryAnswer::default();
-        let since = |count| Event::Since { room: "lobby".into(), count, more: false };
-        let shown = Event::Delivered(Delivery {
+        let since = |count| ClientEvent::Since { room: "lobby".into(), count, more: false };
+        let shown = ClientEvent::Delivered(Delivery {
             message_id: "m1".into(),
             room: "lobby".into(),
             sender: "alice".into(),

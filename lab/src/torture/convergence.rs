@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use crate::local_cluster::{LocalCluster, ServerProcess};
 use roundtable::domain::NodeId;
-use roundtable::domain::content::{RoomStatus, Status};
+use roundtable::domain::content::{ClusterStatus, RoomStatus};
 
 /// How many messages a replica may lack while users send messages, since a few are always in flight.
 const LEVEL: u64 = 200;
 
 /// Returns the reason why a cluster has not recovered, if so. The argument has the STATUS of all servers.
-pub(crate) type Judge = fn(&[Status]) -> Option<String>;
+pub(crate) type Judge = fn(&[ClusterStatus]) -> Option<String>;
 
 /// Waits until `judge` has no objection. Returns false if stopped; the error has the last objection after `limit`.
 pub(crate) fn wait_for(
@@ -47,7 +47,7 @@ pub(crate) fn wait_for(
 }
 
 /// The STATUS of all servers, or the server that does not answer.
-fn statuses_of(cluster: &LocalCluster) -> Result<Vec<Status>, String> {
+fn statuses_of(cluster: &LocalCluster) -> Result<Vec<ClusterStatus>, String> {
     let said = |server: &ServerProcess| {
         server.status().ok_or_else(|| format!("{} does not answer", server.id()))
     };
@@ -61,8 +61,8 @@ pub(crate) fn messages_of(server: &ServerProcess) -> Option<u64> {
 
 /// Checks that the servers have recovered while users send messages: they agree on a leader, all are in the ring, and no replica lacks many
 /// messages.
-pub(crate) fn find_lagging(statuses: &[Status]) -> Option<String> {
-    let fault = |status: &Status| {
+pub(crate) fn find_lagging(statuses: &[ClusterStatus]) -> Option<String> {
+    let fault = |status: &ClusterStatus| {
         let fault = status.disk_fault.as_ref()?;
         Some(format!("{} cannot write its log: {fault}", status.node))
     };
@@ -86,7 +86,7 @@ pub(crate) fn find_lagging(statuses: &[Status]) -> Option<String> {
             return Some(reason);
         }
     }
-    let copies: Vec<(&Status, &RoomStatus)> =
+    let copies: Vec<(&ClusterStatus, &RoomStatus)> =
         rooms_of(statuses).filter(|(status, room)| room.replicas.contains(&status.node)).collect();
     let behind = copies.iter().find(|(_, room)| {
         let mut of_room = copies.iter().filter(|(_, other)| other.room_id == room.room_id);
@@ -96,7 +96,7 @@ pub(crate) fn find_lagging(statuses: &[Status]) -> Option<String> {
 }
 
 /// Checks that every disk has all its messages, while no user sends new ones. After that any single disk may be lost.
-pub(crate) fn unequal(statuses: &[Status]) -> Option<String> {
+pub(crate) fn unequal(statuses: &[ClusterStatus]) -> Option<String> {
     find_lagging(statuses).or_else(|| unequal_orders(statuses)).or_else(|| {
         let rooms: BTreeSet<&str> =
             rooms_of(statuses).map(|(_, room)| room.room_id.as_str()).collect();
@@ -104,13 +104,13 @@ pub(crate) fn unequal(statuses: &[Status]) -> Option<String> {
     })
 }
 
-fn rooms_of(statuses: &[Status]) -> impl Iterator<Item = (&Status, &RoomStatus)> {
+fn rooms_of(statuses: &[ClusterStatus]) -> impl Iterator<Item = (&ClusterStatus, &RoomStatus)> {
     statuses.iter().flat_map(|status| status.rooms.iter().map(move |room| (status, room)))
 }
 
 /// In the designs with one order: a server whose log is incomplete, or that does not count as a voter.
-fn unequal_orders(statuses: &[Status]) -> Option<String> {
-    let place = |status: &Status| {
+fn unequal_orders(statuses: &[ClusterStatus]) -> Option<String> {
+    let place = |status: &ClusterStatus| {
         let order = status.order.as_ref();
         (order.map(|order| order.committed), status.storage.clone())
     };
@@ -128,8 +128,8 @@ fn unequal_orders(statuses: &[Status]) -> Option<String> {
 }
 
 /// What is wrong with the replicas of one room.
-fn unequal_room(room_id: &str, statuses: &[Status]) -> Option<String> {
-    let mut copies: Vec<(&Status, &RoomStatus)> = Vec::new();
+fn unequal_room(room_id: &str, statuses: &[ClusterStatus]) -> Option<String> {
+    let mut copies: Vec<(&ClusterStatus, &RoomStatus)> = Vec::new();
     for status in statuses {
         match status.rooms.iter().find(|room| room.room_id == room_id) {
             Some(room) => copies.push((status, room)),
@@ -175,7 +175,7 @@ mod tests {
     }
 
     /// Three servers of a ring: n1 hosts the room, n2 is its neighbour, n3 has no member in it.
-    fn ring() -> [Status; 3] {
+    fn ring() -> [ClusterStatus; 3] {
         ["n1", "n2", "n3"].map(|node| {
             let json = serde_json::json!({
                 "node": node, "state": "FOLLOWER", "leader": "n3", "term": 1, "design": "ring", "cluster": "c",
@@ -190,7 +190,7 @@ mod tests {
     }
 
     /// Three servers with one order.
-    fn orders() -> [Status; 3] {
+    fn orders() -> [ClusterStatus; 3] {
         ring().map(|mut status| {
             status.rooms[0].host = None;
             status.rooms[0].replicas = ids(&["n1", "n2", "n3"]);
@@ -202,7 +202,11 @@ mod tests {
     }
 
     /// Checks the result of both functions for `statuses`, modified by `change`.
-    fn check(mut statuses: [Status; 3], change: impl Fn(&mut [Status; 3]), expected: [&str; 2]) {
+    fn check(
+        mut statuses: [ClusterStatus; 3],
+        change: impl Fn(&mut [ClusterStatus; 3]),
+        expected: [&str; 2],
+    ) {
         change(&mut statuses);
         let said = [find_lagging(&statuses), unequal(&statuses)].map(Option::unwrap_or_default);
         assert_eq!(said, expected);
@@ -221,9 +225,9 @@ mod tests {
         check(ring(), |all| all.iter_mut().for_each(|one| one.leader = None), [leader; 2]);
         let missing = "a server is missing in the ring of n2";
         check(ring(), |all| all[1].ring = ids(&["n1", "n2"]), [missing; 2]);
-        let full = |all: &mut [Status; 3]| all[2].disk_fault = Some("no space".into());
+        let full = |all: &mut [ClusterStatus; 3]| all[2].disk_fault = Some("no space".into());
         check(ring(), full, ["n3 cannot write its log: no space"; 2]);
-        let waits = |all: &mut [Status; 3]| {
+        let waits = |all: &mut [ClusterStatus; 3]| {
             all[2].order.as_mut().unwrap().waits_for = Some("n1 is wiped".into());
         };
         check(orders(), waits, ["n1 is wiped"; 2]);
@@ -231,51 +235,53 @@ mod tests {
 
     #[test]
     fn a_few_messages_are_nothing_to_people_who_talk_and_everything_before_a_disk_is_lost() {
-        let few = |all: &mut [Status; 3]| all[1].rooms[0].messages = 69;
+        let few = |all: &mut [ClusterStatus; 3]| all[1].rooms[0].messages = 69;
         check(ring(), few, ["", "n2 has 69 of 70 messages of lobby"]);
-        let many = |all: &mut [Status; 3]| all[0].rooms[0].messages = 70 + LEVEL + 1;
+        let many = |all: &mut [ClusterStatus; 3]| all[0].rooms[0].messages = 70 + LEVEL + 1;
         check(ring(), many, ["n2 lacks messages of lobby"; 2]);
-        let lags = |all: &mut [Status; 3]| all[1].order.as_mut().unwrap().committed = 79;
+        let lags = |all: &mut [ClusterStatus; 3]| all[1].order.as_mut().unwrap().committed = 79;
         check(orders(), lags, ["", "n1 and n2 hold different orders"]);
-        let far = |all: &mut [Status; 3]| all[0].order.as_mut().unwrap().committed = 81 + LEVEL;
+        let far =
+            |all: &mut [ClusterStatus; 3]| all[0].order.as_mut().unwrap().committed = 81 + LEVEL;
         check(orders(), far, ["n2 has not caught up"; 2]);
-        let digest = |all: &mut [Status; 3]| all[2].storage.as_mut().unwrap().digest = "bb".into();
+        let digest =
+            |all: &mut [ClusterStatus; 3]| all[2].storage.as_mut().unwrap().digest = "bb".into();
         check(orders(), digest, ["", "n1 and n3 hold different orders"]);
-        let count = |all: &mut [Status; 3]| all[2].rooms[0].messages = 71;
+        let count = |all: &mut [ClusterStatus; 3]| all[2].rooms[0].messages = 71;
         check(orders(), count, ["", "n1 has 70 of 71 messages of lobby"]);
     }
 
     #[test]
     fn who_has_to_be_a_replica_has_to_say_so_itself() {
         // The others rely on n2, which was wiped and does not know about the room yet.
-        let wiped = |all: &mut [Status; 3]| {
+        let wiped = |all: &mut [ClusterStatus; 3]| {
             all[1].rooms[0].replicas = ids(&["n1"]);
             all[1].rooms[0].messages = 0;
         };
         check(ring(), wiped, ["", "n2 is not yet a replica of lobby"]);
         // No server reports that it is a replica, although its place in the ring requires it.
-        let nobody = |all: &mut [Status; 3]| {
+        let nobody = |all: &mut [ClusterStatus; 3]| {
             wiped(all);
             all[0].rooms[0].replicas = ids(&["n1"]);
             all[2].rooms[0].replicas = ids(&["n1"]);
         };
         check(ring(), nobody, ["", "n2 is not yet a replica of lobby"]);
         check(ring(), |all| all[1].rooms.clear(), ["", "n2 does not know lobby"]);
-        let host = |all: &mut [Status; 3]| all[2].rooms[0].host = Some("n2".into());
+        let host = |all: &mut [ClusterStatus; 3]| all[2].rooms[0].host = Some("n2".into());
         check(ring(), host, ["", "n1 and n3 have different hosts for lobby"]);
     }
 
     #[test]
     fn what_is_held_where_nobody_looks_for_it_is_lacked_by_the_others() {
-        let spare = |all: &mut [Status; 3]| all[2].rooms[0].messages = 60;
+        let spare = |all: &mut [ClusterStatus; 3]| all[2].rooms[0].messages = 60;
         check(ring(), spare, ["", ""]);
-        let only = |all: &mut [Status; 3]| all[2].rooms[0].messages = 71;
+        let only = |all: &mut [ClusterStatus; 3]| all[2].rooms[0].messages = 71;
         check(ring(), only, ["", "n1 has 70 of 71 messages of lobby"]);
     }
 
     #[test]
     fn a_message_that_waits_for_another_one_is_not_held_yet() {
-        let waits = |all: &mut [Status; 3]| {
+        let waits = |all: &mut [ClusterStatus; 3]| {
             all[0].rooms[0].held_back = vec![HeldBack {
                 sender: "alice".into(),
                 origin: "n3.1-aaaa".into(),
@@ -290,11 +296,11 @@ mod tests {
 
     #[test]
     fn a_voter_that_cannot_say_yes_is_no_copy_to_count_on() {
-        let wiped = |all: &mut [Status; 3]| {
+        let wiped = |all: &mut [ClusterStatus; 3]| {
             all[0].order.as_mut().unwrap().wiped = ids(&["n2"]);
         };
         check(orders(), wiped, ["", "n2 is not yet a voter for n1"]);
-        let learner = |all: &mut [Status; 3]| {
+        let learner = |all: &mut [ClusterStatus; 3]| {
             all[0].order.as_mut().unwrap().learners = ids(&["n3"]);
         };
         check(orders(), learner, ["", "n3 is not yet a voter for n1"]);

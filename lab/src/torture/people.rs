@@ -11,9 +11,9 @@ use crossbeam_channel::{Receiver, select};
 use parking_lot::Mutex;
 
 use crate::sim::history::{Act, HistoryAnswer, SessionHistory};
-use roundtable::client::{ChatClient, ClientSettings, Event, Question};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings, Question};
 use roundtable::error::StartError;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// The users' rooms.
 pub(super) const ROOMS: [&str; 2] = ["lobby", "kitchen"];
@@ -255,27 +255,27 @@ impl Record {
         }
     }
 
-    fn note_event(&mut self, at: Duration, event: Event) {
+    fn note_event(&mut self, at: Duration, event: ClientEvent) {
         if let Some(act) = self.history_answer.take(&event) {
             return act.into_iter().for_each(|act| self.note(at, act));
         }
         let act = match event {
-            Event::Delivered(delivery) => {
+            ClientEvent::Delivered(delivery) => {
                 self.shown += 1;
                 self.newest_ms = self.newest_ms.max(delivery.timestamp.unwrap_or(0));
                 Act::Shown { room: delivery.room, text: delivery.text, sender: delivery.sender }
             }
-            Event::Acked { message_id } => match self.texts.remove(&message_id) {
+            ClientEvent::Acked { message_id } => match self.texts.remove(&message_id) {
                 Some(text) => Act::Acked { text },
                 None => return self.early.push((at, message_id)),
             },
-            Event::Refused { message_id, code, .. } => match self.texts.remove(&message_id) {
+            ClientEvent::Refused { message_id, code, .. } => match self.texts.remove(&message_id) {
                 Some(text) => Act::Refused { text, code },
                 None => return,
             },
-            Event::Joined { room, history, .. } => Act::Joined { room, history },
-            Event::Gap { room, .. } => Act::Gap { room },
-            Event::Ended { reason } => Act::Ended { reason },
+            ClientEvent::Joined { room, history, .. } => Act::Joined { room, history },
+            ClientEvent::Gap { room, .. } => Act::Gap { room },
+            ClientEvent::Ended { reason } => Act::Ended { reason },
             _ => return,
         };
         self.note(at, act);

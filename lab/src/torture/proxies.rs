@@ -25,7 +25,7 @@ use socket2::{Domain, Socket, Type};
 use super::hello::read_first;
 use super::traffic::FrameCounter;
 pub use super::traffic::Traffic;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 /// How long a proxy waits for a connection to its server.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

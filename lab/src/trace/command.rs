@@ -14,9 +14,9 @@ use super::read::read_files;
 use super::shiviz::shiviz;
 use super::svg::{Slide, svg};
 use roundtable::cli::{Outcome, complain};
+use roundtable::domain::visible::visible_json;
 use roundtable::error::StartError;
 use roundtable::say;
-use roundtable::visible::visible_json;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::merge::Merged;
 use roundtable::domain::ids::natural_cmp;
+use roundtable::domain::visible::visible;
 use roundtable::trace::event::{Kind, TraceEvent};
 use roundtable::trace::words::shortened;
-use roundtable::visible::visible;
 
 mod story;
 

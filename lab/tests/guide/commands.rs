@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Parser;
-use roundtable::cli::args::{CommandLine, definition};
+use roundtable::cli::args::definition;
 use roundtable::server::planted::Planted;
 use roundtable_lab::cli::args::Cli;
 
@@ -58,7 +58,7 @@ fn check_roundtable(line: &str) {
         Some(name) if definition().find_subcommand(name).is_some() => {
             definition().try_get_matches_from(words).map(drop)
         }
-        _ => CommandLine::<Cli>::try_parse_from(words).map(drop),
+        _ => Cli::try_parse_from(words).map(drop),
     };
     if let Err(error) = parsed
         && error.exit_code() != 0

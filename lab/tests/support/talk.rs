@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, bounded, select};
 use parking_lot::Mutex;
-use roundtable::client::event::Event;
+use roundtable::client::event::ClientEvent;
 use roundtable::client::{ChatClient, ClientSettings};
 use roundtable_lab::sim::checker::Order;
 
@@ -205,30 +205,34 @@ impl Talker {
 
 impl Record {
     #[expect(clippy::disallowed_methods, reason = "silence is measured in real time")]
-    fn note(&mut self, event: Event) {
+    fn note(&mut self, event: ClientEvent) {
         match event {
-            Event::Delivered(delivery) => {
+            ClientEvent::Delivered(delivery) => {
                 self.shown += 1;
                 self.steps.push(Step::Shown(delivery.text));
             }
-            Event::Acked { message_id } => {
+            ClientEvent::Acked { message_id } => {
                 self.acked_at.push(Instant::now());
                 // A repeated acknowledgement is ignored.
                 if let Some(text) = self.texts.remove(&message_id) {
                     self.steps.push(Step::Acked(text));
                 }
             }
-            Event::Joined { .. } => self.joined = true,
-            Event::Disconnected { reason } => self.news.push(format!("disconnected: {reason}")),
-            Event::Moved { reason, resent, .. } => {
+            ClientEvent::Joined { .. } => self.joined = true,
+            ClientEvent::Disconnected { reason } => {
+                self.news.push(format!("disconnected: {reason}"))
+            }
+            ClientEvent::Moved { reason, resent, .. } => {
                 self.news.push(format!("moved: {reason}, {resent} messages sent again"));
             }
-            Event::Reconnected { resent, .. } => {
+            ClientEvent::Reconnected { resent, .. } => {
                 self.news.push(format!("reconnected, {resent} messages sent again"));
             }
-            Event::Refused { code, reason, .. } => self.news.push(format!("{code}: {reason}")),
-            Event::Ended { reason } => self.news.push(format!("ended: {reason}")),
-            Event::Gap { missing, .. } => self.news.push(format!("gap: {missing}")),
+            ClientEvent::Refused { code, reason, .. } => {
+                self.news.push(format!("{code}: {reason}"))
+            }
+            ClientEvent::Ended { reason } => self.news.push(format!("ended: {reason}")),
+            ClientEvent::Gap { missing, .. } => self.news.push(format!("gap: {missing}")),
             _ => {}
         }
     }

@@ -35,10 +35,6 @@ fn user_or_address(text: &str) -> Result<Name, NameFault> {
     if Email::parse(text).is_ok() { name::user(text) } else { user(text) }
 }
 
-pub(crate) fn room(text: &str) -> Result<Name, NameFault> {
-    name::room(text).inspect(|name| warn_if_converted(text, name))
-}
-
 pub(crate) fn warn_if_converted(text: &str, name: &Name) {
     if name::is_converted(text, name) {
         warn(&format!("{text:?} is called {name}"));

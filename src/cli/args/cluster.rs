@@ -37,7 +37,7 @@ pub enum Check {
 
 /// The options of `roundtable explain`.
 #[derive(Args, Clone, Debug)]
-pub struct ExplainArgs {
+pub(crate) struct ExplainArgs {
     /// Where the servers are.
     #[command(flatten)]
     pub connect: ConnectArgs,

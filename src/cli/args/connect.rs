@@ -38,7 +38,6 @@ pub struct ConnectArgs {
 
 impl ConnectArgs {
     /// The options of an operator who gives only `--connect` and `--key-file`.
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     pub(crate) fn to(connect: Vec<String>, key_file: PathBuf) -> Self {
         let cluster = config::CLUSTER.parse().expect("the default name is valid");
         let discovery_port = config::DISCOVERY_PORT;

@@ -6,7 +6,7 @@ use clap::Args;
 
 /// The options of `roundtable backup`.
 #[derive(Args, Clone, Debug)]
-pub struct BackupArgs {
+pub(crate) struct BackupArgs {
     /// Data folder of the server (its --data)
     pub from: PathBuf,
     /// Folder for the copy
@@ -17,17 +17,15 @@ pub struct BackupArgs {
 }
 
 /// Stands for the data folder of this machine's chat, until the command has found that.
-#[cfg(feature = "replicated-log")]
 pub(in crate::cli) const OWN_DATA: &str = "this machine's data folder";
 
 /// The options of `roundtable verify`.
 #[derive(Args, Clone, Debug)]
-pub struct VerifyArgs {
+pub(crate) struct VerifyArgs {
     /// Data folder of the server (its --data), a backup of it, or the place in --backup-to
-    #[cfg_attr(all(feature = "replicated-log", feature = "tls"), arg(default_value = OWN_DATA))]
+    #[arg(default_value = OWN_DATA)]
     pub folder: PathBuf,
     /// Also check that the log contains all entries up to this index and hash, which `status` or an earlier `verify` has printed
-    #[cfg(feature = "replicated-log")]
     #[arg(long, value_name = "INDEX:HASH")]
     pub head: Option<crate::domain::ChainHead>,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
@@ -60,7 +58,7 @@ pub(crate) struct SourceOptions {
 
 /// What `roundtable key` can do.
 #[derive(Clone, Debug, clap::Subcommand)]
-pub enum KeyCommand {
+pub(crate) enum KeyCommand {
     /// Write a new random key to a file that only you can read
     Create {
         /// New file for the key [default: print the key]

@@ -11,7 +11,6 @@ use crate::cli::user::naming;
 use crate::cli::warn;
 use crate::config::options::{Keyword, choice};
 use crate::domain::content::Role;
-use crate::domain::content::login::Meaning;
 use crate::domain::content::mail::Email;
 use crate::domain::ids::Name;
 use crate::domain::input::{duration, has_unit_m, keyword, name};
@@ -57,14 +56,6 @@ fn role(text: &str) -> Result<Role, String> {
         return Ok(Role::Guest);
     }
     Role::from_str(text).map_err(|choices| format!("{choices}, or {RESTRICTED}"))
-}
-
-fn meaning(text: &str) -> Result<Meaning, &'static str> {
-    match text.trim().trim_end_matches(".0") {
-        "0.5" => Ok(Meaning::Of0_5),
-        "0.6" => Ok(Meaning::Of0_6),
-        _ => Err("use 0.5, also for an earlier version, or 0.6"),
-    }
 }
 
 /// The command `user` with the names of the roles, for completion in a shell.
@@ -156,17 +147,7 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The first digits of the token in the list [default: all tokens]
         token: Option<String>,
     },
-    /// Set which version's behaviour applies to tokens and webhooks of unknown age
-    Settle {
-        /// The user name, or the display name [default: all accounts that are not settled yet]
-        #[arg(value_parser = name::user)]
-        name: Option<Name>,
-        /// The version for which the programs that use them were written: 0.5 (or earlier), or 0.6
-        #[arg(long = "as", value_name = "VERSION", value_parser = meaning)]
-        meaning: Meaning,
-    },
     /// Make another site the home of accounts, with their logins and conversations
-    #[cfg(feature = "sites")]
     Move {
         /// The user names, or the display names
         #[arg(value_name = "NAME", required = true)]
@@ -181,10 +162,7 @@ impl<A: Args> AccountCommand<A> {
     /// The existing account that it changes.
     pub(crate) fn account(&mut self) -> Option<&mut Name> {
         match self {
-            Self::List | Self::Add { .. } => None,
-            Self::Settle { name, .. } => name.as_mut(),
-            #[cfg(feature = "sites")]
-            Self::Move { .. } => None,
+            Self::List | Self::Add { .. } | Self::Move { .. } => None,
             Self::Passwd { name, .. }
             | Self::Role { name, .. }
             | Self::Disable { name }

@@ -9,10 +9,8 @@ use crate::cli::args::{
 use crate::cli::connect::Servers;
 use crate::cli::names::find_account;
 use crate::domain::content::plan::Intent;
-#[cfg(feature = "sites")]
 use crate::domain::ids::Name;
 use crate::error::StartError;
-#[cfg(feature = "sites")]
 use crate::server::chat_state::sites::directory::Class;
 
 /// What a command has to show before it runs. `None` if it never needs a plan.
@@ -23,7 +21,6 @@ const HARMLESS: Row = Ok(None);
 /// The command names the one right or login that it ends, and its entry goes to the audit trail.
 const NAMED: Row = Ok(None);
 /// The command makes its plan itself, because the servers carry out exactly the change that they have checked.
-#[cfg(feature = "replicated-log")]
 const OF_SETTINGS: Row = Ok(None);
 
 fn planned(connect: &ConnectArgs, consent: Consent, intent: &Intent) -> Row {
@@ -34,7 +31,6 @@ fn planned_at(servers: Servers, consent: Consent, intent: &Intent) -> Row {
     Ok(Some((fetch_plan(intent, &servers)?, consent, servers)))
 }
 
-#[cfg(feature = "sites")]
 fn of_move(
     class: Class,
     typed: &[String],
@@ -71,28 +67,18 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         // These make their plans themselves, from the status.
         Command::ConfirmTime(_) | Command::Upgrade(_) => Ok(None),
         Command::User(options) => of_user(options),
-        #[cfg(feature = "tls")]
         Command::Invite(_) => HARMLESS,
         // Its own `--dry-run` prints its report.
-        #[cfg(feature = "import")]
         Command::Import(_) => HARMLESS,
-        #[cfg(feature = "replicated-log")]
         Command::Restore { .. } | Command::Export(_) => HARMLESS,
-        #[cfg(feature = "replicated-log")]
         Command::Settings(_) => OF_SETTINGS,
-        #[cfg(feature = "replicated-log")]
         Command::Backups(command) => of_backups(command),
         // `init --restore` refuses a folder with data, and `join --replace` a server that runs.
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Init(_) | Command::Join(_) | Command::Run(_) => OF_SETTINGS,
         // It makes its plan itself, from the copies that it finds.
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Recover(_) => Ok(None),
-        #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Certificates(args) => of_certificates(args),
-        #[cfg(feature = "sites")]
         Command::Site(args) => of_site(args),
-        #[cfg(feature = "sites")]
         Command::Room(crate::cli::site::moves::RoomArgs { action, connect }) => {
             let crate::cli::site::moves::RoomAction::Move { names, to, consent } = action;
             of_move(Class::Room, names, to.clone(), connect, *consent)
@@ -104,11 +90,7 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
     use AccountCommand as A;
     match what {
         A::List | A::Add { .. } | A::Enable { .. } | A::Token { .. } => HARMLESS,
-        A::Passwd { .. }
-        | A::Role { .. }
-        | A::Disable { .. }
-        | A::Revoke { .. }
-        | A::Settle { .. } => NAMED,
+        A::Passwd { .. } | A::Role { .. } | A::Disable { .. } | A::Revoke { .. } => NAMED,
         A::Remove { messages: false, .. } => {
             Ok(Some((Plan::default(), *consent, Servers::find(connect)?)))
         }
@@ -117,12 +99,10 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
             find_account(&mut name, typed, &servers)?;
             planned_at(servers, *consent, &Intent::EraseAccount { name })
         }
-        #[cfg(feature = "sites")]
         A::Move { names, to } => of_move(Class::Person, names, to.clone(), connect, *consent),
     }
 }
 
-#[cfg(feature = "replicated-log")]
 fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
     use crate::cli::backups::BackupsCommand as B;
     use crate::cli::connect::named_cluster;
@@ -148,7 +128,6 @@ fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
     }
 }
 
-#[cfg(all(feature = "replicated-log", feature = "tls"))]
 fn of_certificates(args: &crate::cli::certificates::CertificatesArgs) -> Row {
     use crate::cli::certificates::Action;
     match &args.what {
@@ -157,7 +136,6 @@ fn of_certificates(args: &crate::cli::certificates::CertificatesArgs) -> Row {
     }
 }
 
-#[cfg(feature = "sites")]
 fn of_site(crate::cli::site::SiteArgs { action, connect }: &crate::cli::site::SiteArgs) -> Row {
     use crate::cli::site::Action;
     match action {

@@ -20,7 +20,7 @@ fn options() -> ClientOptions {
 
 fn client(server: &FakeServer) -> Arc<ChatClient> {
     let settings = ClientSettings { frame_bytes_max: 4096, ..ClientSettings::new("alice") };
-    let client = ChatClient::open(settings, None, None).unwrap();
+    let client = ChatClient::new(settings).unwrap();
     client.start_any(std::slice::from_ref(&server.address)).unwrap();
     client.into()
 }

@@ -1,6 +1,6 @@
 //! The commands for pins, marks, the status and quiet times.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use super::{TerminalClient, now};
 use crate::cli::command::Since;
@@ -51,7 +51,7 @@ impl TerminalClient {
 }
 
 /// The change that the argument of `/quiet` asks for `now`.
-pub(crate) fn quiet_time(argument: &str, now: &Zoned) -> Option<CardChange> {
+pub(crate) fn quiet_time(argument: &str, now: &ZonedDateTime) -> Option<CardChange> {
     let (time, zone) = argument
         .split_once(' ')
         .unwrap_or((argument, now.time_zone().iana_name().unwrap_or_default()));

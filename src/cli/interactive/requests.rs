@@ -37,9 +37,7 @@ impl TerminalClient {
             ("room", _) => |it, _, argument| it.change_room(argument),
             ("group" | "private", _) => Self::create,
             ("invite" | "uninvite", _) => Self::invite,
-            #[cfg(feature = "web")]
             ("upload", _) => |it, _, argument| it.upload(argument),
-            #[cfg(feature = "web")]
             ("download", _) => |it, _, argument| it.download(argument),
             _ => return self.run_command(word, argument),
         };

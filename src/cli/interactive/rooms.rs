@@ -38,7 +38,7 @@ impl TerminalClient {
             return named;
         }
         drop(window);
-        // An older server knows only ids.
+        // The design `ring` knows only ids.
         let Ok(answer) = self.await_answer(Resolve::one(Sought::Room, wanted, Prefer::Title))?
         else {
             return named;

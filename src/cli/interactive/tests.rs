@@ -6,7 +6,7 @@ use crate::client::test_server::{FakeCluster, FakeServer};
 use crate::domain::Kind::{JoinRoom, Topic};
 
 fn terminal(server: &FakeServer) -> TerminalClient {
-    let client = ChatClient::open(ClientSettings::new("alice"), None, None).unwrap();
+    let client = ChatClient::new(ClientSettings::new("alice")).unwrap();
     client.start_any(std::slice::from_ref(&server.address)).unwrap();
     TerminalClient::new(client.into(), Style::Plain)
 }
@@ -15,7 +15,7 @@ fn terminal(server: &FakeServer) -> TerminalClient {
 fn printed_until(terminal: &TerminalClient, wanted: &str) -> String {
     let mut text = String::new();
     while !text.contains(wanted) {
-        let event = terminal.client.reports().recv_timeout(Duration::from_secs(20));
+        let event = terminal.client.events().recv_timeout(Duration::from_secs(20));
         text += &terminal.lines_of(&event.unwrap_or_else(|_| panic!("only {text}")));
     }
     text
@@ -111,7 +111,7 @@ fn ones_own_messages_are_deleted_by_number_or_id_and_the_past_is_found_by_time()
     }
     assert!(terminal.client.wait_acknowledged(Duration::from_secs(20)));
     while terminal.window.lock().own_message("lobby", 3).is_none() {
-        let event = terminal.client.reports().recv_timeout(Duration::from_secs(20)).unwrap();
+        let event = terminal.client.events().recv_timeout(Duration::from_secs(20)).unwrap();
         terminal.lines_of(&event);
     }
     terminal.obey("/delete 2").unwrap();

@@ -13,11 +13,9 @@ use crate::cli::render::counted;
 use crate::cli::{Outcome, warn};
 use crate::client::QueryError;
 use crate::client::servers::{ASK_EVERY, PATIENCE};
-use crate::domain::content::Release;
 use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
 use crate::domain::{ClusterId, ClusterName, Index, NodeId};
 use crate::error::StartError;
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 
 /// New values by name. `None` unsets one.
 pub(crate) type Wanted = BTreeMap<String, Option<Text>>;
@@ -38,13 +36,6 @@ impl Chat {
     /// Finds the others through `servers`. With a `name`, they must be of that cluster.
     pub(crate) fn find(servers: Servers, name: Option<ClusterName>) -> Result<Self, StartError> {
         let mut found = servers_of_chat(&servers, name)?;
-        found.retain(|(it, _)| {
-            let is_new = it.operation.version.as_deref().map(Release::of) >= Some(MIGRATE_SINCE);
-            if !is_new {
-                warn(&format!("{} is left out: it needs version 0.5 for this", it.node));
-            }
-            is_new
-        });
         // A server that is cut off can check nothing, and gets the change when it is back.
         if found.iter().any(|it| it.0.leader.is_some()) {
             for (it, _) in found.extract_if(.., |it| it.0.leader.is_none()) {

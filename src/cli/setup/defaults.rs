@@ -24,7 +24,7 @@ const FLAG: &str = "chat_dir";
 const WITHOUT_FLAG: [&str; 9] =
     ["init", "join", "run", "recover", "server", "key", "version", "completions", "manpages"];
 
-/// Gives `--dir` to the commands of `program`. Their released types have no field for it.
+/// Gives `--dir` to the commands of `program`.  
 pub(in crate::cli) fn with_dir_flag(program: clap::Command) -> clap::Command {
     let help = "Use the chat that init or join has set up in this folder";
     let flag = Arg::new(FLAG)

@@ -90,7 +90,6 @@ pub(in crate::cli) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
         key
     };
     changes::apply_to_machine(&mut install, &machine, Shared::new())?;
-    #[cfg(feature = "sites")]
     if let Some(name) = &args.options.site {
         return site::begin(name, install, &key, (others, &status));
     }

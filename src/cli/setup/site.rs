@@ -22,9 +22,6 @@ const OF_SITE: [&str; 8] = [
 /// Refuses `name` before the token is used up. `status` is that of the token's cluster.
 pub(super) fn check(name: &Name, status: &ClusterStatus, is_new: bool) -> Result<(), StartError> {
     let problem = match &status.operation.sites {
-        _ if cfg!(not(feature = "sites")) => {
-            "this program was built without the feature sites".into()
-        }
         Some(it) if it.name != it.first => {
             format!("a new site needs a token of the first site, {}", it.first)
         }
@@ -48,7 +45,6 @@ pub(super) fn settings(mut shared: BTreeMap<String, Setting>) -> BTreeMap<String
 }
 
 /// Founds a cluster, and links it to `first`.
-#[cfg(feature = "sites")]
 pub(super) fn begin(
     name: &Name,
     mut install: super::Installation,

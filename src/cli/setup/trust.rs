@@ -100,7 +100,6 @@ pub(super) fn establish(
         say!(
             "\nBrowsers warn until they have the chat's certificate authority. Its page and fingerprint:\n"
         );
-        #[cfg(feature = "web")]
         if let Err(error) = crate::cli::authority::run(own) {
             warn(&error.to_string());
         }
@@ -123,15 +122,9 @@ pub(super) fn establish(
 }
 
 /// The fingerprint of the certificate authority that `servers` offer to browsers, if they answer and offer one.
-#[cfg(feature = "web")]
 pub(super) fn fingerprint(servers: &Servers) -> Option<String> {
     // A busy server can miss the timeout. A stopped one refuses each attempt at once.
     (0..3).find_map(|_| servers.ask(crate::cli::authority::fingerprint_at).ok()).flatten()
-}
-
-#[cfg(not(feature = "web"))]
-pub(super) fn fingerprint(_servers: &Servers) -> Option<String> {
-    None
 }
 
 /// Says so if the certificate authority no longer has its `former` fingerprint.

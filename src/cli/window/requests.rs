@@ -158,8 +158,6 @@ impl Window {
                 let state = if notify == Notify::Nothing { "muted" } else { "not muted" };
                 done.map(|()| self.remark(&format!("{} is {state}", self.title(&room))))?
             }
-            // Joining and leaving have worked, although older servers keep no list.
-            Answer::Followed(.., Err(error)) if TOO_OLD.contains(&&*error.code) => String::new(),
             // Markers are sent without a command, and the next ones replace them.
             Answer::Done(Kind::Read | Kind::ReadThread, _) | Answer::Awaited => String::new(),
             Answer::Done(
@@ -171,13 +169,7 @@ impl Window {
     }
 }
 
-/// The codes with which older servers refuse what they lack.
-const TOO_OLD: [&str; 2] = ["CHANGE_REFUSED", "UNKNOWN_TYPE"];
-
 /// A refusal in the words for the user.
 pub(in crate::cli) fn refusal(ErrorContent { code, reason, .. }: ErrorContent) -> String {
-    match code.as_str() {
-        "UNKNOWN_TYPE" => "refused: this server needs a newer version for that".into(),
-        _ => format!("refused: {reason} ({code})"),
-    }
+    format!("refused: {reason} ({code})")
 }

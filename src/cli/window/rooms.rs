@@ -1,4 +1,4 @@
-//! The directory of rooms, and the members of one. Both need an account, and servers of version 0.4.
+//! The directory of rooms, and the members of one. Both need an account.
 
 use super::{Errand, NAMES_MAX, Window};
 use crate::cli::render::columns;
@@ -30,7 +30,7 @@ impl Window {
         self.ask(Message::of(kind, "").in_room(room).with_content(&asked));
     }
 
-    /// Handles a page of the directory, or the refusal of an older server.
+    /// Handles a page of the directory. After a refusal, it asks for the rooms that a guest sees.
     pub(super) fn on_directory(&mut self, page: Option<RoomList>) -> String {
         let Some(RoomList { rooms, next }) = page else {
             self.errands.push(Errand::Question(Question::Rooms));

@@ -1,7 +1,7 @@
 //! Complete clients against fake servers on real sockets.
 
 use super::*;
-use crate::client::event::{Delivery, Event};
+use crate::client::event::{ClientEvent, Delivery};
 use crate::client::test_server::{FakeCluster, FakeServer};
 
 /// Longer than anything should take.
@@ -16,12 +16,12 @@ fn in_lobby(name: &str, address: &str) -> ChatClient {
     let client = client(name);
     client.start_any(&[address.to_string()]).unwrap();
     client.join_room_with_history("lobby", Some(0));
-    until(&client, |event| matches!(event, Event::Joined { .. }));
+    until(&client, |event| matches!(event, ClientEvent::Joined { .. }));
     client
 }
 
 /// Waits for an event for which `wanted` holds, and returns it with those before it.
-fn until(client: &ChatClient, wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
+fn until(client: &ChatClient, wanted: impl Fn(&ClientEvent) -> bool) -> Vec<ClientEvent> {
     let mut events = Vec::new();
     loop {
         let event = client.events().recv_timeout(SOON);
@@ -34,9 +34,9 @@ fn until(client: &ChatClient, wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
     }
 }
 
-fn texts(events: &[Event]) -> Vec<&str> {
+fn texts(events: &[ClientEvent]) -> Vec<&str> {
     let deliveries = events.iter().filter_map(|event| match event {
-        Event::Delivered(Delivery { text, .. }) => Some(text.as_str()),
+        ClientEvent::Delivered(Delivery { text, .. }) => Some(text.as_str()),
         _ => None,
     });
     deliveries.collect()
@@ -49,11 +49,11 @@ fn two_clients_read_what_each_other_says_and_are_acknowledged_after_their_own_de
     let (alice, bob) = (in_lobby("alice", &server.address), in_lobby("bob", &server.address));
     let id = alice.send_message("hello", "lobby").unwrap();
     assert_eq!(id, format!("{}-1", alice.client_id()));
-    let told = until(&alice, |event| matches!(event, Event::Acked { .. }));
+    let told = until(&alice, |event| matches!(event, ClientEvent::Acked { .. }));
     assert_eq!(texts(&told), ["hello"]);
-    assert_eq!(told.last(), Some(&Event::Acked { message_id: id }));
-    let told = until(&bob, |event| matches!(event, Event::Delivered(_)));
-    let Some(Event::Delivered(delivery)) = told.last() else { unreachable!() };
+    assert_eq!(told.last(), Some(&ClientEvent::Acked { message_id: id }));
+    let told = until(&bob, |event| matches!(event, ClientEvent::Delivered(_)));
+    let Some(ClientEvent::Delivered(delivery)) = told.last() else { unreachable!() };
     assert_eq!((delivery.sender.as_str(), delivery.own), ("alice", false));
     assert!(alice.wait_acknowledged(SOON));
 }
@@ -63,15 +63,10 @@ fn the_next_run_with_an_outbox_sends_what_has_no_acknowledgement_and_nothing_els
     let (cluster, folder) = (FakeCluster::new(), tempfile::tempdir().unwrap());
     let server = FakeServer::start(&cluster);
     let run = || {
-        ChatClient::with_outbox(ClientSettings::new("Bob Smith"), &folder.path().join("outbox"))
-            .unwrap()
+        ChatClient::open(ClientSettings::new("Bob"), Some(&folder.path().join("outbox"))).unwrap()
     };
     let offline = run();
     let ids = ["one", "two"].map(|text| offline.send_message(text, "Lobby").unwrap());
-    assert_eq!(
-        (offline.overdue(Duration::ZERO), offline.overdue(Duration::ZERO)),
-        (ids.to_vec(), vec![])
-    );
     drop(offline);
     let online = run();
     assert_eq!(online.restored_rooms(), ["lobby"]);
@@ -80,7 +75,7 @@ fn the_next_run_with_an_outbox_sends_what_has_no_acknowledgement_and_nothing_els
     assert_eq!(online.send_message("three", "lobby").unwrap(), ids[0].replace("-1", "-3"));
     until(
         &online,
-        |event| matches!(event, Event::Acked { message_id } if message_id.ends_with("-3")),
+        |event| matches!(event, ClientEvent::Acked { message_id } if message_id.ends_with("-3")),
     );
     assert!(online.wait_acknowledged(None));
     drop(online);
@@ -95,8 +90,8 @@ fn start_takes_a_host_and_a_port_and_says_where_it_is() {
     let (ip, port) = server.address.rsplit_once(':').unwrap();
     let client = client("alice");
     client.start(ip, port.parse().unwrap()).unwrap();
-    let told = until(&client, |event| matches!(event, Event::Connected { .. }));
-    assert_eq!(told, [Event::Connected { server: server.address.clone() }]);
+    let told = until(&client, |event| matches!(event, ClientEvent::Connected { .. }));
+    assert_eq!(told, [ClientEvent::Connected { server: server.address.clone() }]);
     assert_eq!(client.server_connection().unwrap().peer().to_string(), server.address);
 }
 
@@ -107,7 +102,7 @@ fn addresses_are_tried_in_turn_until_one_answers() {
     dead.kill();
     let client = client("alice");
     client.start_any(&[dead.address.clone(), alive.address.clone()]).unwrap();
-    until(&client, |event| *event == Event::Connected { server: alive.address.clone() });
+    until(&client, |event| *event == ClientEvent::Connected { server: alive.address.clone() });
 }
 
 #[test]
@@ -139,14 +134,15 @@ fn a_server_that_is_not_ready_is_asked_again() {
 }
 
 /// Whether the client has a new connection. The loss of the former one is reported first only if it took long.
-fn is_back(event: &Event) -> bool {
-    matches!(event, Event::Moved { .. } | Event::Reconnected { .. })
+fn is_back(event: &ClientEvent) -> bool {
+    matches!(event, ClientEvent::Moved { .. } | ClientEvent::Reconnected { .. })
 }
 
 /// Whether `event` reports a new connection to `address`, in the lobby, with `count` messages sent again.
-fn is_back_at(event: Option<&Event>, address: &str, count: usize) -> bool {
+fn is_back_at(event: Option<&ClientEvent>, address: &str, count: usize) -> bool {
     let Some(
-        Event::Moved { server, rooms, resent, .. } | Event::Reconnected { server, rooms, resent },
+        ClientEvent::Moved { server, rooms, resent, .. }
+        | ClientEvent::Reconnected { server, rooms, resent },
     ) = event
     else {
         return false;
@@ -161,12 +157,12 @@ fn when_its_server_dies_a_client_moves_on_and_nothing_is_lost_or_doubled() {
     // The client knows the second server only from the first one's welcome.
     let alice = in_lobby("alice", &first.address);
     alice.send_message("one", "lobby").unwrap();
-    until(&alice, |event| matches!(event, Event::Acked { .. }));
+    until(&alice, |event| matches!(event, ClientEvent::Acked { .. }));
     *cluster.chats_answered.lock() = Some(1);
     for text in ["two", "three", "four"] {
         alice.send_message(text, "lobby").unwrap();
     }
-    until(&alice, |event| matches!(event, Event::Acked { .. }));
+    until(&alice, |event| matches!(event, ClientEvent::Acked { .. }));
     first.kill();
     cluster.say("bob", "meanwhile", "lobby");
     *cluster.chats_answered.lock() = None;
@@ -175,7 +171,7 @@ fn when_its_server_dies_a_client_moves_on_and_nothing_is_lost_or_doubled() {
     assert!(alice.wait_acknowledged(SOON));
     assert_eq!(cluster.texts("lobby"), ["one", "two", "meanwhile", "three", "four"]);
     let last = format!("{}-4", alice.client_id());
-    let told = until(&alice, |event| *event == Event::Acked { message_id: last.clone() });
+    let told = until(&alice, |event| *event == ClientEvent::Acked { message_id: last.clone() });
     assert_eq!(texts(&told), ["meanwhile", "three", "four"], "each once, in order");
 }
 
@@ -212,12 +208,13 @@ fn when_every_server_is_behind_the_gap_is_accepted_and_told() {
     let (first, _second) = (FakeServer::start(&cluster), FakeServer::start(&cluster));
     let alice = in_lobby("alice", &first.address);
     alice.send_message("one", "lobby").unwrap();
-    until(&alice, |event| matches!(event, Event::Acked { .. }));
+    until(&alice, |event| matches!(event, ClientEvent::Acked { .. }));
     cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
     cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
     first.drop_connections();
     let told = until(&alice, is_back);
-    let gap = told.iter().any(|event| matches!(event, Event::Gap { room, .. } if room == "lobby"));
+    let gap =
+        told.iter().any(|event| matches!(event, ClientEvent::Gap { room, .. } if room == "lobby"));
     assert!(gap, "{told:?}");
 }
 
@@ -265,11 +262,16 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
     let alice = in_lobby("alice", &server.address);
     alice.receive_message(&Message::of(Kind::Heartbeat, "n1"));
     alice.ask(Question::Members("lobby".into()));
-    let told = until(&alice, |event| matches!(event, Event::Members { .. }));
+    let told = until(&alice, |event| matches!(event, ClientEvent::Members { .. }));
     let names = vec!["alice".to_string()];
     assert_eq!(
         told.last(),
-        Some(&Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 })
+        Some(&ClientEvent::Members {
+            room: "lobby".into(),
+            names,
+            notes: std::collections::BTreeMap::new(),
+            more: 0
+        })
     );
     let kinds: Vec<_> = cluster.heard.lock().iter().map(Message::kind).collect();
     assert!(kinds.contains(&Kind::Heartbeat), "{kinds:?}");
@@ -331,15 +333,17 @@ fn a_message_is_deleted_and_the_past_is_told_by_its_time() {
     let id = alice.send_message("oops", "lobby").unwrap();
     assert!(alice.wait_acknowledged(SOON));
     alice.ask(Question::Delete("lobby".into(), id.clone()));
-    let told = until(&alice, |event| matches!(event, Event::Deleted { .. }));
+    let told = until(&alice, |event| matches!(event, ClientEvent::Deleted { .. }));
     let (room, name) = ("lobby".to_string(), "alice".to_string());
-    assert_eq!(told.last(), Some(&Event::Deleted { room, message_id: id, name }));
+    assert_eq!(told.last(), Some(&ClientEvent::Deleted { room, message_id: id, name }));
     alice.ask(Question::Since("lobby".into(), 1_700_000_000_001, None));
     alice.ask(Question::Statistics);
-    let told = until(&alice, |event| matches!(event, Event::Since { more: false, .. }));
-    let more =
-        told.iter().filter(|event| matches!(event, Event::Since { count: 2, more: true, .. }));
+    let told = until(&alice, |event| matches!(event, ClientEvent::Since { more: false, .. }));
+    let more = told
+        .iter()
+        .filter(|event| matches!(event, ClientEvent::Since { count: 2, more: true, .. }));
     assert_eq!(more.count(), 1, "{told:?}");
-    let told = until(&alice, |event| matches!(event, Event::Delivered(chat) if chat.text == "d"));
-    assert!(matches!(told.last(), Some(Event::Delivered(chat)) if chat.history));
+    let told =
+        until(&alice, |event| matches!(event, ClientEvent::Delivered(chat) if chat.text == "d"));
+    assert!(matches!(told.last(), Some(ClientEvent::Delivered(chat)) if chat.history));
 }

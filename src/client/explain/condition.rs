@@ -57,7 +57,6 @@ pub(crate) enum Condition {
     PlaceShared,
     UpgradeUnfinished,
     UpgradeOnTrial,
-    TokensUnsettled,
     // Settings, and the services that they name.
     SettingsDiffer,
     SettingsWait,
@@ -109,7 +108,7 @@ impl Condition {
     }
 }
 
-/// A [`Finding`] with its condition, for which the released struct has no field.
+/// A [`Finding`] with its condition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct NamedFinding {
     pub(crate) weight: Weight,
@@ -135,7 +134,6 @@ impl NamedFinding {
         self.condition == Condition::NoMajority
     }
 
-    #[cfg(all(feature = "replicated-log", feature = "tls"))]
     pub(crate) fn is_not_founded(&self) -> bool {
         self.condition == Condition::NotFounded
     }

@@ -133,7 +133,7 @@ fn abandoned_backups(said: &[&ClusterStatus]) -> Option<NamedFinding> {
 fn mixed_versions(said: &[&ClusterStatus]) -> Option<NamedFinding> {
     let mut versions: BTreeMap<&str, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
-        let version = status.operation.version.as_deref().unwrap_or("0.3 or older");
+        let Some(version) = status.operation.version.as_deref() else { continue };
         versions.entry(version).or_default().insert(&status.node);
     }
     let mut parts: Vec<_> = versions

@@ -27,7 +27,7 @@ fn lacks_backups(reports: &BTreeMap<&NodeId, &Report>) -> bool {
     !reports.is_empty() && !rows.any(|row| row.name == "backup-to")
 }
 
-/// Only an operator is told the settings, and only by a server of version 0.5 or later.
+/// Only an operator is told the settings.
 pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let told = said.iter().filter_map(|it| Some((&it.node, it.operation.settings.as_ref()?)));
     let mut reports: BTreeMap<&NodeId, &Report> = told.collect();
@@ -50,12 +50,11 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         if !report.unheard.is_empty() {
             findings.push(Condition::RetentionUnknown.note(
                 format!("Old messages stay for now: {node} does not know what {} would keep.", names(&report.unheard)),
-                "Start or upgrade those servers, or give the chat its own retention: roundtable settings set retain=VALUE retain-room=VALUE",
+                "Start those servers, or give the chat its own retention: roundtable settings set retain=VALUE retain-room=VALUE",
             ));
         }
     }
-    let is_on_trial = said.iter().any(|status| status.operation.upgrade.is_some());
-    findings.extend(overruled(&reports, is_on_trial));
+    findings.extend(overruled(&reports));
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
     if reports.values().any(|report| report.has_lost_backups)
@@ -116,7 +115,7 @@ fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<NamedF
 }
 
 /// One finding for each reason.
-fn overruled(reports: &BTreeMap<&NodeId, &Report>, is_on_trial: bool) -> Vec<NamedFinding> {
+fn overruled(reports: &BTreeMap<&NodeId, &Report>) -> Vec<NamedFinding> {
     let mut by_reason = BTreeMap::<&String, BTreeSet<&str>>::new();
     for row in reports.values().flat_map(|report| &report.rows) {
         if let Some(reason) = &row.overruled {
@@ -124,9 +123,7 @@ fn overruled(reports: &BTreeMap<&NodeId, &Report>, is_on_trial: bool) -> Vec<Nam
         }
     }
     let finding = |(reason, names): (&String, BTreeSet<&str>)| {
-        let remedy = if names.contains("retain-room") && is_on_trial {
-            "To keep these rooms' messages: roundtable upgrade finish"
-        } else if names.contains("retain-room") {
+        let remedy = if names.contains("retain-room") {
             "To keep that room's messages, give it the same retain-room at its home."
         } else {
             "Change one of these settings with roundtable settings, or unset the one that you do not need."

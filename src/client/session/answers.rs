@@ -6,7 +6,6 @@ use super::questions::given_up;
 use super::room_view::{Past, RoomView};
 use super::{Effects, Gone, Phase, Request, Resume, Session};
 use crate::client::event::ClientEvent;
-use crate::client::status_query::CANNOT_RESTRICT;
 use crate::domain::content::{ErrorContent, HistoryStart, Joined, Position, Welcome};
 use crate::domain::ids::partner;
 use crate::domain::input::address::TypedAddress;
@@ -15,7 +14,7 @@ use crate::domain::{Cause, Kind, Message};
 
 impl Session {
     /// Handles one message of the server. Unknown messages are ignored: a server of a later version may send them.
-    pub(crate) fn on_message(&mut self, msg: &Message, now: Instant) -> Effects {
+    pub fn on_message(&mut self, msg: &Message, now: Instant) -> Effects {
         if let Some(silence) = &mut self.silence {
             silence.heard(now);
         }
@@ -36,7 +35,6 @@ impl Session {
             Kind::History | Kind::Search | Kind::Stats | Kind::Status | Kind::Account => {
                 self.on_answer(msg)
             }
-            Kind::Roster if self.requests.contains_key(&msg.message_id) => self.on_answer(msg),
             Kind::Rename => self.on_change(msg),
             message_type if message_type.rules().is_note => self.on_change(msg),
             Kind::Heartbeat => Effects::send([Message::of(Kind::Heartbeat, &self.username)]),
@@ -227,11 +225,6 @@ impl Session {
                 self.change_server(&error.reason)
             }
             ("HELLO_TIMEOUT", _) => self.change_server(&error.reason),
-            ("UNKNOWN_TYPE", Some(Request::Restrict(_))) => {
-                let error = ErrorContent { reason: CANNOT_RESTRICT.into(), ..error };
-                Effects::tell([refused(&msg.message_id, error)])
-            }
-            (_, Some(Request::Restrict(_))) => Effects::tell([refused(&msg.message_id, error)]),
             (_, Some(Request::Probe)) => Effects::default(),
             (_, Some(Request::Ask(question))) if error.retryable && question.is_sent_once() => {
                 let mut step = self.change_server(&error.reason);

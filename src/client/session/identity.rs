@@ -127,7 +127,7 @@ impl Session {
     }
 
     /// Sets the password that the user has chosen with an invitation.
-    pub fn set_new_password(&mut self, password: Option<Password>) {
+    pub(crate) fn set_new_password(&mut self, password: Option<Password>) {
         self.identity.new_password = password;
     }
 

@@ -1,7 +1,7 @@
 //! Messages without an acknowledgement, in the order in which the user wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::domain::ids::partners;
 
@@ -31,8 +31,6 @@ pub struct Outstanding {
     bytes: usize,
     /// The rooms of restored messages that the user has not joined yet. Their messages wait.
     pub(super) awaited: BTreeSet<String>,
-    /// The number of the last message that was reported as overdue.
-    reported: u64,
 }
 
 /// The n of `<session>-<n>`.
@@ -68,7 +66,7 @@ impl Outstanding {
     }
 
     /// Later messages get numbers after `last`.
-    pub fn go_on_after(&mut self, last: u64) {
+    pub(crate) fn go_on_after(&mut self, last: u64) {
         self.last = self.last.max(last);
     }
 
@@ -83,18 +81,8 @@ impl Outstanding {
         self.chats.insert(number, chat);
     }
 
-    /// The ids of the messages that were written more than `limit` before `now`. Each is returned once.
-    pub fn overdue(&mut self, now: Instant, limit: Duration) -> Vec<String> {
-        let unreported = self.chats.range(self.reported + 1..);
-        let old = unreported.take_while(|(_, chat)| now.duration_since(chat.written) > limit);
-        let (numbers, ids): (Vec<u64>, _) =
-            old.map(|(at, it)| (*at, it.message_id.clone())).unzip();
-        self.reported = numbers.last().copied().unwrap_or(self.reported);
-        ids
-    }
-
     /// Removes and returns the messages that the servers may have accepted on an earlier connection.
-    pub fn take_doubtful(&mut self) -> Vec<Unacked> {
+    pub(crate) fn take_doubtful(&mut self) -> Vec<Unacked> {
         let doubtful = self.chats.extract_if(.., |_, chat| chat.doubtful);
         let doubtful = doubtful.map(|(_, chat)| chat).collect();
         self.bytes = self.chats.values().map(|chat| chat.text.len()).sum();
@@ -114,7 +102,7 @@ impl Outstanding {
 
     /// Marks as sent, and returns, the messages that were not sent on this connection and whose room is `ready`. Also
     /// returns how many of them were sent on an earlier one.
-    pub fn take_unsent(&mut self, ready: impl Fn(&str) -> bool) -> (Vec<Unacked>, usize) {
+    pub(crate) fn take_unsent(&mut self, ready: impl Fn(&str) -> bool) -> (Vec<Unacked>, usize) {
         let mut resent = 0;
         let mut due = Vec::new();
         let ready = |room: &str| ready(room) && !self.awaited.contains(room);
@@ -135,7 +123,7 @@ impl Outstanding {
     }
 
     /// The longest message that was sent on this connection.
-    pub fn longest_sent(&self) -> Option<&Unacked> {
+    pub(crate) fn longest_sent(&self) -> Option<&Unacked> {
         self.chats.values().filter(|chat| chat.sent).max_by_key(|chat| chat.text.len())
     }
 

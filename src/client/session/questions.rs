@@ -9,7 +9,6 @@ use super::{Effects, Request, Session};
 use crate::client::change::Change;
 use crate::client::event::{ClientEvent, Delivery};
 use crate::client::status_query::restricted;
-use crate::domain::content::membership::Listing;
 use crate::domain::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
     Rename, RoomStatus, Statistics, StatusRequest,
@@ -20,25 +19,25 @@ use crate::domain::{Kind, Message};
 /// A request. It is repeated after a reconnect, unless it could undo a later change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
-    /// The status of the cluster: [`Event::Status`](crate::client::Event::Status).
+    /// The status of the cluster: [`ClientEvent::Status`].
     Status,
-    /// The list of rooms: [`Event::Rooms`](crate::client::Event::Rooms).
+    /// The list of rooms: [`ClientEvent::Rooms`].
     Rooms,
-    /// The members of this room on all servers: [`Event::Members`](crate::client::Event::Members).
+    /// The members of this room on all servers: [`ClientEvent::Members`].
     Members(String),
     /// Deletes a message of this user: the room, and the id of the message. All members get
-    /// [`Event::Deleted`](crate::client::Event::Deleted), including this one.
+    /// [`ClientEvent::Deleted`], including this one.
     Delete(String, String),
     /// The messages of a room since a time: the room, the time in milliseconds since 1970, and the position after which
-    /// the page begins. The answer is [`Event::Since`](crate::client::Event::Since).
+    /// the page begins. The answer is [`ClientEvent::Since`].
     Since(String, u64, Option<u64>),
-    /// The last messages of a room or a conversation, at most this many: [`Event::History`](crate::client::Event::History).
+    /// The last messages of a room or a conversation, at most this many: [`ClientEvent::History`].
     Last(String, u32),
-    /// Statistics on stored messages: [`Event::Statistics`](crate::client::Event::Statistics).
+    /// Statistics on stored messages: [`ClientEvent::Statistics`].
     Statistics,
-    /// Lists or changes accounts, if this user may do so: [`Event::Accounts`](crate::client::Event::Accounts) or [`Event::Managed`](crate::client::Event::Managed).
+    /// Lists or changes accounts, if this user may do so: [`ClientEvent::Accounts`] or [`ClientEvent::Managed`].
     Account(AccountContent),
-    /// Makes a change in this room; the room is empty if the change has none. The answer is [`Event::Changed`](crate::client::Event::Changed); there is
+    /// Makes a change in this room; the room is empty if the change has none. The answer is [`ClientEvent::Changed`]; there is
     /// none if the change changes nothing.
     Change(String, Change),
 }
@@ -68,7 +67,7 @@ pub(super) fn given_up(message_id: String, reason: &str) -> ClientEvent {
 
 impl Session {
     /// Sends `question`, now or on the next connection. During a reconnect, a change that could undo a later one is refused.
-    pub(crate) fn put_question(&mut self, question: Question) -> Effects {
+    pub fn put_question(&mut self, question: Question) -> Effects {
         if question.is_sent_once() && self.online_once && !self.is_online() {
             return Effects::tell([given_up(String::new(), OFFLINE)]);
         }
@@ -76,14 +75,13 @@ impl Session {
         Effects::send(self.is_online().then_some(ask))
     }
 
-    /// Makes `change` for a restricted guest, once this connection has answered a ROSTER. An older server would ignore the restriction.
+    /// Makes `change` for a restricted guest.
     pub(crate) fn restrict(&mut self, change: AccountContent) -> Effects {
         if !self.is_online() {
             return Effects::tell([given_up(String::new(), OFFLINE)]);
         }
-        Effects::send([self
-            .request(Kind::Roster, Request::Restrict(change))
-            .with_content(&Listing::default())])
+        let content = restricted(&change);
+        Effects::send([self.query(Question::Account(change)).with_content(&content)])
     }
 
     /// Builds the message for `question`, with a new id.
@@ -151,11 +149,6 @@ impl Session {
         let asked = self.requests.remove(&msg.message_id);
         if asked == Some(Request::Search) {
             step.events.extend(self.on_found(Ok(msg.content.parse().unwrap_or_default())));
-        }
-        if let Some(Request::Restrict(change)) = &asked {
-            step.send.push(
-                self.query(Question::Account(change.clone())).with_content(&restricted(change)),
-            );
         }
         let Some(Request::Ask(question)) = asked else { return step };
         match question {

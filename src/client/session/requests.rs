@@ -37,7 +37,7 @@ impl Requests {
             accepts: Accepts,
         }
         let accepts = self.accepts.iter().flatten().map(ToString::to_string).collect();
-        Both { join, accepts: Accepts { accepts } }
+        Both { join, accepts: Accepts { accepts, visits: false } }
     }
 
     /// Call when the connection is lost: every request has to be sent again. But a bot must not run a command twice, or late: that is refused.

@@ -20,12 +20,18 @@ impl Session {
     }
 
     /// Adds a message of the earlier run that has no answer. It is sent once its room is joined.
-    pub fn restore_message(&mut self, message_id: &str, room: &str, text: &str, now: Instant) {
+    pub(crate) fn restore_message(
+        &mut self,
+        message_id: &str,
+        room: &str,
+        text: &str,
+        now: Instant,
+    ) {
         self.outstanding.restore(message_id, room, text, now);
     }
 
     /// The rooms that such messages wait for, and that the user has not joined yet.
-    pub fn restored_rooms(&self) -> Vec<String> {
+    pub(crate) fn restored_rooms(&self) -> Vec<String> {
         self.outstanding.awaited.iter().cloned().collect()
     }
 

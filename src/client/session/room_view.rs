@@ -7,14 +7,14 @@ use crate::domain::content::{JoinRoom, Position};
 
 /// How many shown messages of a room are remembered to detect duplicates. The server detects them independently, by
 /// `content.after`.
-pub const SHOWN_MAX: usize = 10_000;
+pub(crate) const SHOWN_MAX: usize = 10_000;
 
 /// The sender and the id of a message: the part of the duplicate key that a client can see.
 type ShownKey = (String, String);
 
 /// A room that the user has joined or wants to join.
 #[derive(Debug, Default)]
-pub struct RoomView {
+pub(crate) struct RoomView {
     /// The number of history messages that the user first asked for.
     history_wanted: Option<u32>,
     /// Whether the server of the current connection has confirmed the join.
@@ -32,7 +32,7 @@ pub struct RoomView {
 
 /// Why the server sends messages from the history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Past {
+pub(crate) enum Past {
     /// After the first join: shown as history.
     #[default]
     First,
@@ -44,13 +44,13 @@ pub enum Past {
 
 impl RoomView {
     /// A room that is not joined yet. `history` is the number of history messages to request.
-    pub fn new(history: Option<u32>) -> Self {
+    pub(crate) fn new(history: Option<u32>) -> Self {
         Self { history_wanted: history, ..Self::default() }
     }
 
     /// The JOIN_ROOM for a new connection: it requests the messages after the last position, or the first history
     /// request if there is no position.
-    pub fn join_content(&self, accept_gap: bool) -> JoinRoom {
+    pub(crate) fn join_content(&self, accept_gap: bool) -> JoinRoom {
         match &self.position {
             Some(position) => {
                 JoinRoom { after: Some(position.clone()), accept_gap, ..JoinRoom::default() }
@@ -60,7 +60,7 @@ impl RoomView {
     }
 
     /// The server confirmed the join. `count` messages of the history follow.
-    pub fn joined(&mut self, past: Past, count: u32, position: Option<&Position>) {
+    pub(crate) fn joined(&mut self, past: Past, count: u32, position: Option<&Position>) {
         (self.joined, self.joined_once) = (true, true);
         self.past = (count, past);
         if past != Past::Again {
@@ -69,25 +69,25 @@ impl RoomView {
     }
 
     /// Call when the connection is lost.
-    pub fn lost(&mut self) {
+    pub(crate) fn lost(&mut self) {
         self.joined = false;
         self.past.0 = 0;
     }
 
     /// The position up to which messages were received.
-    pub fn position(&self) -> Option<Position> {
+    pub(crate) fn position(&self) -> Option<Position> {
         self.position.clone()
     }
 
     /// Stores the position that the server reports.
-    pub fn moved_to(&mut self, position: Option<&Position>) {
+    pub(crate) fn moved_to(&mut self, position: Option<&Position>) {
         if let Some(position) = position {
             self.position = Some(position.clone());
         }
     }
 
     /// Handles the DELETE of a message, which may be one of the history messages.
-    pub fn deleted(&mut self, msg: &Message) {
+    pub(crate) fn deleted(&mut self, msg: &Message) {
         let (left, past) = self.past;
         self.past.0 = left.saturating_sub(1);
         if left == 0 || past != Past::Again {
@@ -96,7 +96,7 @@ impl RoomView {
     }
 
     /// Handles a delivered CHAT. Returns `Some(history)` if it must be shown, `None` if it is a duplicate.
-    pub fn deliver(&mut self, chat: &Message) -> Option<bool> {
+    pub(crate) fn deliver(&mut self, chat: &Message) -> Option<bool> {
         let (left, past) = self.past;
         let of_the_past = left > 0;
         self.past.0 = left.saturating_sub(1);

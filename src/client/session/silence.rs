@@ -24,13 +24,13 @@
 use std::time::{Duration, Instant};
 
 /// Silence after which a server that owes an answer gets a HEARTBEAT request.
-pub const PROBE_AFTER: Duration = Duration::from_secs(2);
+pub(crate) const PROBE_AFTER: Duration = Duration::from_secs(2);
 /// The same for a server that owes no answer.
-pub const PROBE_AFTER_IDLE: Duration = Duration::from_secs(5);
+pub(crate) const PROBE_AFTER_IDLE: Duration = Duration::from_secs(5);
 /// How long a server that owes an answer may stay silent after the request.
-pub const ANSWER_MAX: Duration = Duration::from_millis(1500);
+pub(crate) const ANSWER_MAX: Duration = Duration::from_millis(1500);
 /// The same for a server that owes no answer. It is longer, since no request waits for it.
-pub const ANSWER_MAX_IDLE: Duration = Duration::from_secs(3);
+pub(crate) const ANSWER_MAX_IDLE: Duration = Duration::from_secs(3);
 /// A longer interval between two ticks means that this program was suspended, or waited for its user.
 const TICK_LATE: Duration = Duration::from_secs(1);
 /// The slowest connection on which long messages do not make a client move, in bytes per second.

@@ -9,7 +9,7 @@ mod search;
 use super::*;
 use crate::client::event::Delivery;
 use crate::domain::content::{
-    ErrorContent, JoinRoom, Joined, Position, RoomStatus, ServerAddress, Status, Welcome,
+    ClusterStatus, ErrorContent, JoinRoom, Joined, Position, RoomStatus, ServerAddress, Welcome,
 };
 use crate::error::RequestError;
 
@@ -397,14 +397,14 @@ fn questions_are_answered_and_survive_a_reconnect() {
         messages: 1,
         ..RoomStatus::default()
     };
-    let status = Status {
+    let status = ClusterStatus {
         node: "n1".into(),
         state: "LEADER".into(),
         term: 1,
         design: "ring".into(),
         cluster: "roundtable".into(),
         rooms: vec![room],
-        ..Status::default()
+        ..ClusterStatus::default()
     };
     let answer = Message::of(Kind::Status, "n1").with_id(&it.message_id).with_content(&status);
     let names = ["alice", "bob"].map(String::from).to_vec();

@@ -33,7 +33,7 @@ pub struct Follow {
 /// ROOMS, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct RoomList {
+pub(crate) struct RoomList {
     /// The rooms and conversations, by name.
     pub rooms: Vec<ListedRoom>,
     /// Present if there are more: send it back as `after`.
@@ -46,7 +46,7 @@ pub struct RoomList {
 #[serde(default)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
-pub struct ListedRoom {
+pub(crate) struct ListedRoom {
     /// Its name.
     pub room_id: String,
     /// How it is shown; empty for its name.
@@ -126,7 +126,7 @@ pub struct ListedRoom {
 
 /// A thread in a [`ListedRoom`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnreadThread {
+pub(crate) struct UnreadThread {
     /// The index of its root.
     pub index: Index,
     /// The number of unread replies.
@@ -144,7 +144,7 @@ pub struct ReadThread {
 
 /// INBOX from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct InboxRequest {
+pub(crate) struct InboxRequest {
     /// Only items before this index: `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Index>,
@@ -153,7 +153,7 @@ pub struct InboxRequest {
 /// INBOX, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct InboxPage {
+pub(crate) struct InboxPage {
     /// The newest first.
     pub items: Vec<InboxItem>,
     /// Present if there are more: send it back as `before`.
@@ -164,7 +164,7 @@ pub struct InboxPage {
 /// Something that concerns an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct InboxItem {
+pub(crate) struct InboxItem {
     /// The index of the message or the invitation.
     pub index: Index,
     /// Its room.
@@ -197,7 +197,7 @@ pub struct InboxItem {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
-pub enum Reason {
+pub(crate) enum Reason {
     /// The message mentions it.
     Mention,
     /// The message is a reply in one of its threads.

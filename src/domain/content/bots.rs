@@ -207,7 +207,6 @@ pub(crate) enum CommandStep {
     Unheard { id: String },
 }
 
-#[cfg(feature = "sites")]
 impl CommandStep {
     /// The id of its [`Invocation`], which a person's request does not have yet.
     pub(crate) fn id_mut(&mut self) -> Option<&mut String> {

@@ -26,7 +26,7 @@ pub struct Deletion {
 
 /// HISTORY from a client: asks for the messages of a room or a conversation since a time, page by page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HistoryRequest {
+pub(crate) struct HistoryRequest {
     /// The earliest time, in milliseconds since 1970, by the clocks of the servers.
     #[serde(default)]
     pub since: u64,
@@ -176,7 +176,7 @@ pub(crate) fn is_authenticated<'de, D: Deserializer<'de>>(value: D) -> Result<bo
 /// NOOP: the first entry of a leader's term or of a new hash chain, or an entry that only lets time pass.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct TermStart {
+pub(crate) struct TermStart {
     /// The term of the entry before this one. It reveals a log that was put together from two copies. Version 0.1 lacks the field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous_term: Option<Term>,

@@ -15,7 +15,7 @@ use crate::domain::raft_content::{Configuration, Learner};
 /// ACK to a JOIN.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum JoinAck {
+pub(crate) enum JoinAck {
     /// The first members, and the leader.
     Joined {
         /// The members; `None` before the cluster is founded.
@@ -106,7 +106,7 @@ pub struct Join {
 /// [`Configuration`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum MembersContent {
+pub(crate) enum MembersContent {
     /// Proposes the first members. As a log record: the server has accepted this proposal.
     Proposed {
         /// The proposing server.
@@ -147,7 +147,7 @@ pub enum MembersContent {
 
 /// The state of a server's disk, as that server reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DiskMark {
+pub(crate) struct DiskMark {
     /// The random name of the data folder.
     pub disk_id: String,
     /// The last incarnation of the server on it.
@@ -170,7 +170,7 @@ pub struct DiskMark {
 
 impl DiskMark {
     /// This mark or that of the earlier disk, whichever is of `disk_id`.
-    pub fn of_disk(&self, disk_id: &str) -> Option<&Self> {
+    pub(crate) fn of_disk(&self, disk_id: &str) -> Option<&Self> {
         [Some(self), self.voting.as_deref()].into_iter().flatten().find(|it| it.disk_id == disk_id)
     }
 }
@@ -180,6 +180,9 @@ impl DiskMark {
 pub struct Release(pub u16, pub u16);
 
 impl Release {
+    /// Servers and sites of an earlier release are refused.
+    pub(crate) const OLDEST_PEER: Self = Self(0, 9);
+
     /// The release of a version such as `0.2.1`; the default if `version` is something else.
     pub fn of(version: &str) -> Self {
         let mut numbers = version.split('.').map_while(|number| number.parse().ok());

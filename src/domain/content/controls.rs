@@ -209,7 +209,7 @@ pub(crate) fn with_panel(content: &str, panel: Option<&Panel>) -> String {
     ChatText::with_json_tag(content, ChatText::PANEL, panel)
 }
 
-/// EDIT. It is the released [`Edit`](super::Edit) with the new controls of the message. Without a panel, the message loses its controls.
+/// EDIT. It is [`Edit`](super::Edit) with the new controls of the message. Without a panel, the message loses its controls.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Revision {
     pub(crate) index: Index,

@@ -57,7 +57,7 @@ pub enum Side {
 impl Side {
     /// The opposite direction.
     #[must_use]
-    pub fn opposite(self) -> Self {
+    pub(crate) fn opposite(self) -> Self {
         match self {
             Self::Left => Self::Right,
             Self::Right => Self::Left,

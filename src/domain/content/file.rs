@@ -41,7 +41,7 @@ pub struct SharedFile {
 
 /// DOWNLOAD and CANCEL_UPLOAD.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileNumber {
+pub(crate) struct FileNumber {
     /// The number of the file.
     pub file: Index,
 }
@@ -49,7 +49,7 @@ pub struct FileNumber {
 /// The answer to UPLOAD and DOWNLOAD.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct FilePath {
+pub(crate) struct FilePath {
     /// The number of the file.
     pub file: Index,
     /// The path of its URL. Anybody who knows it can use it, with the rights of the session.
@@ -93,7 +93,7 @@ impl FromStr for FileHash {
 }
 
 /// The media type of a file that begins with `bytes`, if it is a picture that cannot contain a script.
-pub fn media_of(bytes: &[u8]) -> Option<&'static str> {
+pub(crate) fn media_of(bytes: &[u8]) -> Option<&'static str> {
     match bytes {
         [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', ..] => Some("image/png"),
         [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),

@@ -99,14 +99,7 @@ pub(crate) struct CardChange {
     pub(crate) section: Option<SectionChange>,
 }
 
-impl CardChange {
-    /// Whether it has something that needs version 0.8.
-    pub(crate) fn needs_rules_0_8(&self) -> bool {
-        self.language.as_ref().is_some_and(|tag| !tag.is_empty())
-            || self.status_lasts_ms > 0
-            || self.section.is_some()
-    }
-}
+impl CardChange {}
 
 /// TEAM.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -267,13 +260,13 @@ pub(crate) struct HomeAnswer {
     /// For an admin: whether anything was imported.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_imported: bool,
-    /// Whether all servers take a [quotation](super::quotation).
+    /// Always true. The manual of 0.9 tells clients to check it before they [quote](super::quotation).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_quotations: bool,
-    /// For an account: whether previews of links are turned on. Absent unless this server can fetch them, and all can store them.
+    /// For an account: whether previews of links are turned on. Absent unless this server can fetch them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) link_previews: Option<bool>,
-    /// Whether the rules of version 0.9 are in force. Until then a page hides all features that need them.
+    /// Always true. The manual of 0.9 tells clients to check it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_rules_0_9: bool,
     /// For an admin.

@@ -20,7 +20,7 @@ pub(crate) struct Import {
     /// Asks for a [`Survey`] instead.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) survey: bool,
-    /// Asks for the facts about access, too. An importer of version 0.3 cannot read them.
+    /// Asks for the facts about access, too.  
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) access: bool,
     /// The last fact of the previous page.
@@ -41,9 +41,8 @@ impl Import {
 pub(crate) struct FoundPost {
     /// `None` if the post is missing or deleted.
     pub(crate) index: Option<Index>,
-    /// All messages that the post has become. Version 0.7 does not tell them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) parts: Option<Vec<StoredPart>>,
+    /// All messages that the post has become.
+    pub(crate) parts: Vec<StoredPart>,
 }
 
 /// One message of an imported post.
@@ -116,22 +115,6 @@ impl ImportItem {
         }
     }
 
-    /// Whether it has a quotation or controls, which need version 0.7.
-    pub(crate) fn needs_rules_0_7(&self) -> bool {
-        matches!(self, Self::Post(post) if post.extras.quote.is_some() || post.extras.panel.is_some())
-            || matches!(self, Self::Timer(_, timer) if timer.quote.is_some())
-    }
-
-    /// Whether it needs version 0.8: a [late](ImportedPost::late) post, the preview of a link, a language, a logo, a status or sections.
-    pub(crate) fn needs_rules_0_8(&self) -> bool {
-        matches!(self, Self::Post(post) if post.late || post.extras.link_preview.is_some())
-            || matches!(self, Self::Timer(_, timer) if timer.link_preview.is_some())
-            || matches!(self, Self::Personal(..))
-            || matches!(self, Self::Emoji(name, _) if name == crate::domain::emoji::LOGO)
-            || matches!(self, Self::Person(person) if !person.language.is_empty())
-            || matches!(self, Self::Change(change) if change.needs_rules_0_8())
-    }
-
     /// Whether version 0.4 cannot read it.
     pub(crate) fn needs_migration(&self) -> bool {
         matches!(
@@ -143,21 +126,6 @@ impl ImportItem {
                 | Self::Timer(..)
                 | Self::Personal(..)
         )
-    }
-
-    /// Whether version 0.3 cannot apply it.
-    pub(crate) fn needs_upgrade(&self) -> bool {
-        match self {
-            Self::Outline(..)
-            | Self::Limit(..)
-            | Self::Team(_)
-            | Self::Emoji(..)
-            | Self::Change(_)
-            | Self::Personal(..)
-            | Self::Timer(..) => true,
-            Self::Post(post) => post.pinned || post.in_room,
-            Self::Person(_) | Self::Room(_) | Self::File(..) => false,
-        }
     }
 }
 
@@ -321,7 +289,6 @@ impl Runs {
     }
 
     /// The first key of each run.
-    #[cfg(feature = "import")]
     pub(crate) fn starts(&self) -> impl Iterator<Item = PostKey> {
         self.0.iter().map(|(first, _)| *first)
     }
@@ -339,30 +306,11 @@ impl Runs {
 
 /// A page of what an importer must know before it chooses names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct Survey {
     /// In order. The page after the last one is empty.
     pub(crate) facts: Vec<Fact>,
     /// The longest file, in bytes. `None` if the server stores no files.
     pub(crate) file_bytes_max: Option<u64>,
-    /// Whether the facts about access are included. A server of version 0.3 has none.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) access: bool,
-    /// Whether all servers take the items that [need the upgrade](ImportItem::needs_upgrade).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) upgraded: bool,
-    /// The same for those that [need the migration](ImportItem::needs_migration).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) migrated: bool,
-    /// The same for quotations, and for [`Import::find`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) quotations: bool,
-    /// The same for [late](ImportedPost::late) posts.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) late_files: bool,
-    /// The same for [read markers](ImportedPost::first_unread_of).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) read_markers: bool,
     #[serde(default, skip_serializing_if = "Ages::is_empty")]
     pub(crate) ages: Ages,
     /// On the last page: the emoji that the team has, or that an earlier import has brought.
@@ -406,7 +354,6 @@ pub(crate) const SLACK_EXPORT: &str = "slack ";
 
 /// The source of the person or room `id` of the chat `export`, such as `slack `. It is a hash, because an id may be long, or a name that
 /// has to be erased one day.
-#[cfg(feature = "web")]
 pub(crate) fn source_of(export: &str, kind: &str, id: &str) -> String {
     use sha2::Digest as _;
     hex::encode(&sha2::Sha256::digest(format!("{export}\0{kind}\0{id}"))[..10])

@@ -18,7 +18,7 @@ pub struct Limit {
 }
 
 /// The limits of a server by name, such as `clients`.
-pub type Limits = BTreeMap<String, Limit>;
+pub(crate) type Limits = BTreeMap<String, Limit>;
 
 // The JSON of a status has two of its fields among the limits, where released programs read them.
 const MISSING_FILES: &str = "missing_files";

@@ -63,14 +63,14 @@ pub struct Hello {
 
 impl Hello {
     /// All ids of the sender's cluster.
-    pub fn cluster_ids(&self) -> BTreeSet<ClusterId> {
+    pub(crate) fn cluster_ids(&self) -> BTreeSet<ClusterId> {
         self.merged.iter().copied().chain(self.cluster_id).collect()
     }
 }
 
 /// MEMBERS in the design `ring`: the ids of one cluster. It has several if it was founded in parts that merged.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct ClusterIds {
+pub(crate) struct ClusterIds {
     /// All ids; the smallest one is valid.
     pub cluster_ids: BTreeSet<ClusterId>,
 }

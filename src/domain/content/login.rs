@@ -63,15 +63,13 @@ pub(crate) enum LoginRequest {
     Require { name: Name, required: bool },
     /// Removes the second factor.
     Reset { name: Name },
-    /// Chooses the meaning of the account's tokens from before the rules of 0.6. Without a name: of all such tokens that have none yet.
-    Settle { name: Option<Name>, meaning: Meaning },
     /// At the former site of an account: asks for the code with which the browser that has `token` follows. It needs no login.
     Depart { name: Name, token: String },
     /// At the new site: exchanges that code for the login with a new `token`. It needs no login.
     Arrive { code: String, token: TokenId },
 }
 
-/// The release whose meaning the requests with an old token have.
+/// The release whose meaning an operator has given to old tokens. Only old logs and snapshots have it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 pub(crate) enum Meaning {
     #[serde(rename = "0.5")]

@@ -93,10 +93,10 @@ impl MemberList {
 }
 
 /// Why a change of accounts or members is refused, if they were changed after the `position` of the request.
-pub const OUTDATED: &str = "another change came after this request was made; try again";
+pub(crate) const OUTDATED: &str = "another change came after this request was made; try again";
 
 /// Why a change of members is refused, although it may have been made.
-pub const UNANSWERED: &str =
+pub(crate) const UNANSWERED: &str =
     "the leader changed before it answered; member list shows what came of it";
 
 /// When a change reached the server that forwards it to the leader.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::ancestry::{Ancestry, Successor};
-use crate::domain::{Address, Cause, ClusterId, Index, TokenId};
+use crate::domain::{Address, Cause, ClusterId, Index};
 
-/// See the module. Servers before version 0.4 send none of it.
+/// See the module.  
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Operation {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -99,18 +99,6 @@ pub(crate) struct Operation {
     pub(crate) has_proxy: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) clock_jump: Option<ClockJump>,
-    /// Only for an operator.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) unsettled_tokens: Vec<UnsettledTokens>,
-}
-
-/// The tokens and webhooks of one account that can be from version 0.5 or from version 0.6.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct UnsettledTokens {
-    pub(crate) account: String,
-    pub(crate) tokens: Vec<TokenId>,
-    pub(crate) webhooks: Vec<TokenId>,
 }
 
 /// The last jump of the log time, until the time is confirmed or the wait is over. All times are in milliseconds.
@@ -251,11 +239,11 @@ pub(crate) enum Task {
     },
 }
 
-/// The answer to an [`Order`]. A server before version 0.5 sends its status instead.
+/// The answer to an [`Order`].  
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Ordered {
-    progress: Option<Progress>,
-    /// Why the order was skipped. It stands beside `progress`, whose form released commands expect.
+    progress: Progress,
+    /// Why the order was skipped.  
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<Cause>,
 }
@@ -263,12 +251,12 @@ pub(crate) struct Ordered {
 impl Ordered {
     pub(crate) fn new(progress: Progress) -> Self {
         let cause = if let Progress::Skipped(skip) = &progress { Some(skip.cause) } else { None };
-        Self { progress: Some(progress), cause }
+        Self { progress, cause }
     }
 
-    pub(crate) fn into_progress(mut self) -> Option<Progress> {
-        if let Some(Progress::Skipped(skip)) = &mut self.progress {
-            skip.cause = Cause::received(self.cause, &skip.reason);
+    pub(crate) fn into_progress(mut self) -> Progress {
+        if let Progress::Skipped(skip) = &mut self.progress {
+            skip.cause = self.cause.unwrap_or_default();
         }
         self.progress
     }
@@ -318,7 +306,7 @@ mod tests {
         assert_eq!(current, released.replace("}}", r#"},"cause":"no_backup_place"}"#));
         for json in [released, &current] {
             let ordered: Ordered = serde_json::from_str(json).unwrap();
-            assert_eq!(ordered.into_progress().as_ref(), Some(&skipped));
+            assert_eq!(ordered.into_progress(), skipped);
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::domain::ids::Name;
 
 /// PERSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Naming {
+pub(crate) struct Naming {
     /// The account. Default: that of the sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<Name>,
@@ -18,7 +18,7 @@ pub struct Naming {
 
 /// PEOPLE from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PeopleRequest {
+pub(crate) struct PeopleRequest {
     /// Asks for these accounts only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names: Option<Vec<String>>,
@@ -79,7 +79,7 @@ pub struct Person {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 #[non_exhaustive]
-pub enum OwnLogin {
+pub(crate) enum OwnLogin {
     /// Asks for the name and the role of the account.
     Own,
     /// After a login with the password: lets `token` log in from now on. After a login with such a token: renews it.
@@ -105,7 +105,7 @@ pub enum OwnLogin {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename = "devices")]
 #[non_exhaustive]
-pub struct Devices {
+pub(crate) struct Devices {
     /// The lasting logins.
     pub devices: Vec<Device>,
 }
@@ -113,7 +113,7 @@ pub struct Devices {
 /// A lasting login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Device {
+pub(crate) struct Device {
     /// The id of its token.
     pub token: TokenId,
     /// What its client has called it.

@@ -25,27 +25,22 @@ pub(crate) enum Intent {
         name: Name,
     },
     StopCertificates,
-    #[cfg(feature = "replicated-log")]
     TakeOver {
         from: Option<ClusterId>,
     },
-    #[cfg(feature = "sites")]
     MoveRooms {
         names: Vec<String>,
         to: Name,
     },
-    #[cfg(feature = "sites")]
     MoveAccounts {
         names: Vec<String>,
         to: Name,
     },
-    #[cfg(feature = "sites")]
     RemoveSite {
         name: Name,
         lost: bool,
     },
     /// `to` has servers of another site, if the backup is older than the first link.
-    #[cfg(feature = "sites")]
     ResumeSite {
         to: Vec<String>,
     },

@@ -124,7 +124,7 @@ pub enum Cause {
 
 /// THREAD from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ThreadRequest {
+pub(crate) struct ThreadRequest {
     /// The index of the root, or of one of its replies.
     pub index: Index,
     /// Only messages after this index: `next` of the previous page.
@@ -141,7 +141,7 @@ pub struct Typing {
 }
 
 /// The emoji that `text` is or names, such as `:tada:`, in the one form that Unicode recommends.
-pub fn emoji_of(text: &str) -> Option<&'static str> {
+pub(crate) fn emoji_of(text: &str) -> Option<&'static str> {
     let named = || emojis::get_by_shortcode(text.strip_prefix(':')?.strip_suffix(':')?);
     emojis::get(text).or_else(named).map(emojis::Emoji::as_str)
 }

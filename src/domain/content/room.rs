@@ -47,7 +47,6 @@ pub struct Joined {
 }
 
 /// The longest topic, in bytes.
-#[cfg(feature = "replicated-log")]
 pub(crate) const TOPIC_BYTES_MAX: usize = 1000;
 
 /// TOPIC: sets the topic of a room.
@@ -121,7 +120,7 @@ pub struct ReadMarker {
     pub until: u64,
 }
 
-/// READ with the index of the last message that was read. It extends the released [`ReadMarker`].
+/// READ with the index of the last message that was read. It extends [`ReadMarker`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ReadPosition {
@@ -133,7 +132,7 @@ pub(crate) struct ReadPosition {
 
 /// JOIN_ROOM as a log entry: a session enters a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entrance {
+pub(crate) struct Entrance {
     /// If nobody uses the room: the index up to which the user's server had applied the log then. The first user becomes the first moderator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unused_at: Option<u64>,
@@ -144,7 +143,7 @@ pub struct Entrance {
 
 /// RENAME as a log entry. Clients receive it as a [`Rename`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewName {
+pub(crate) struct NewName {
     /// The new name.
     pub name: Name,
     /// The index up to which the guest's server had applied the log when nobody else used the name.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::domain::ids::Name;
 
 /// The longest text in a rule, in bytes.
-pub const RULE_BYTES_MAX: usize = 100;
+pub(crate) const RULE_BYTES_MAX: usize = 100;
 
 /// A rule of a room. Without any, every user may join and write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl Rule {
     }
 
     /// Whether the rule concerns some users only. A room can have many of these.
-    pub fn is_personal(&self) -> bool {
+    pub(crate) fn is_personal(&self) -> bool {
         // Not a list of the others: a new kind of rule must not make every STATUS long.
         !matches!(
             self,
@@ -58,7 +58,7 @@ impl Rule {
     }
 
     /// Whether setting one of the two rules replaces the other one.
-    pub fn replaces(&self, other: &Self) -> bool {
+    pub(crate) fn replaces(&self, other: &Self) -> bool {
         let is_same_kind = std::mem::discriminant(self) == std::mem::discriminant(other);
         self == other || (is_same_kind && self.is_single())
     }
@@ -85,7 +85,7 @@ impl Rule {
 }
 
 /// Whether `name` matches `mask`, in which `*` stands for any text and `?` for any character.
-pub fn matches_mask(mask: &str, name: &str) -> bool {
+pub(crate) fn matches_mask(mask: &str, name: &str) -> bool {
     let (mask, name) = (mask.as_bytes(), name.as_bytes());
     // Where the last `*` is, and how much of the name it takes.
     let (mut at, mut seen, mut star) = (0, 0, None);

@@ -8,7 +8,7 @@ use crate::domain::message::Message;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
-pub struct SearchRequest {
+pub(crate) struct SearchRequest {
     /// What the user has typed: words, "phrases", `from:`, `in:`, `before:` and `after:`.
     pub query: String,
     /// `next` of the previous page. With an index, the page has only messages before it.

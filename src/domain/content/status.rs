@@ -17,82 +17,82 @@ use crate::domain::timestamp::ago;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")] // See `limits`.
 #[cfg_attr(test, derive(Default))]
-pub(crate) struct ClusterStatus {
+pub struct ClusterStatus {
     /// The answering server.
-    pub(crate) node: NodeId,
+    pub node: NodeId,
     /// `LOOKING`, `FOLLOWER`, `LEADER` or `ELECTION_IN_PROGRESS`.
-    pub(crate) state: String,
+    pub state: String,
     /// The leader, if there is one.
-    pub(crate) leader: Option<NodeId>,
+    pub leader: Option<NodeId>,
     /// The number of the last election that ended, 0 before the first.
-    pub(crate) term: u64,
+    pub term: u64,
     /// The design, such as `ring`.
-    pub(crate) design: String,
+    pub design: String,
     /// The cluster's name.
-    pub(crate) cluster: ClusterName,
+    pub cluster: ClusterName,
     /// Its random id, once it is founded: two clusters may have the same name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) cluster_id: Option<ClusterId>,
+    pub cluster_id: Option<ClusterId>,
     /// Every server ever heard of, itself included.
-    pub(crate) servers: Vec<ServerStatus>,
+    pub servers: Vec<ServerStatus>,
     /// The ids of the ring's members in order, from the lowest.
-    pub(crate) ring: Vec<NodeId>,
+    pub ring: Vec<NodeId>,
     /// The first rooms by name, or those after the requested [`StatusRequest::after`]; with `room_id` only that room.
-    pub(crate) rooms: Vec<RoomStatus>,
+    pub rooms: Vec<RoomStatus>,
     /// Present if there are more rooms, or more members if only one room was requested: send it back as [`StatusRequest::after`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) next: Option<String>,
+    pub next: Option<String>,
     /// How many rooms are visible only to clients and to holders of the cluster's key; absent if the answer has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) hidden_rooms: Option<u64>,
+    pub hidden_rooms: Option<u64>,
     /// How far this server has applied the log, in the designs with one order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) storage: Option<StorageStatus>,
+    pub storage: Option<StorageStatus>,
     /// The source of the messages' timestamps; absent if no time server is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) time: Option<TimeState>,
+    pub time: Option<TimeState>,
     /// The state of the replicated log; absent in the design `ring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) order: Option<OrderStatus>,
+    pub order: Option<OrderStatus>,
     /// Why the log cannot be written now, in the operating system's words; absent if it can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) disk_fault: Option<String>,
+    pub disk_fault: Option<String>,
     /// For how long a record has been waiting for the disk, in milliseconds.
     #[serde(default, skip_serializing_if = "super::is_zero")]
-    pub(crate) disk_wait_ms: u64,
-    /// The time by this server's clock, in milliseconds since 1970; absent from older servers.
+    pub disk_wait_ms: u64,
+    /// The time by this server's clock, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) clock_ms: Option<u64>,
+    pub clock_ms: Option<u64>,
     /// How often the log was synced (`fdatasync`) since the server started.
     #[serde(default)]
-    pub(crate) syncs: u64,
-    /// How late its heartbeats were; absent from older servers.
+    pub syncs: u64,
+    /// How late its heartbeats were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) heartbeat_lateness: Option<Lateness>,
-    /// How long the longest steps took. During a step, every other thread that needs the node waits. Absent from older servers.
+    pub heartbeat_lateness: Option<Lateness>,
+    /// How long the longest steps took. During a step, every other thread that needs the node waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) longest_step: Option<Lateness>,
-    /// How often the leader or its term changed since the first leader; absent from older servers.
+    pub longest_step: Option<Lateness>,
+    /// How often the leader or its term changed since the first leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) leader_changes: Option<u64>,
+    pub leader_changes: Option<u64>,
     /// Counts of password checks; absent in designs without accounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) logins: Option<LoginStatus>,
+    pub logins: Option<LoginStatus>,
     /// How people log in; absent if only with passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) sign_on: Option<super::login::SignOnStatus>,
     /// When the certificate that browsers see expires, in milliseconds since 1970; absent without a public one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) certificate_expires_ms: Option<u64>,
+    pub certificate_expires_ms: Option<u64>,
     /// Why this server accepts no clients now, in a sentence; absent if it accepts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) not_ready: Option<String>,
-    /// The cause of [`OrderStatus::waits_for`]; absent from older servers.
+    pub not_ready: Option<String>,
+    /// The cause of [`OrderStatus::waits_for`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) wait_cause: Option<Cause>,
-    /// The usage of its limits, by name; absent from older servers.
+    /// The usage of its limits, by name.
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
-    pub(crate) limits: Limits,
+    pub limits: Limits,
     #[serde(default, skip_serializing_if = "Operation::is_empty")]
     pub(crate) operation: Operation,
     /// The number of shared files that this server lacks.
@@ -107,11 +107,10 @@ impl ClusterStatus {
     /// What the server waits for: the cause, and a sentence for the operator.
     pub(crate) fn obstacle(&self) -> Option<(Cause, &str)> {
         let sentence = self.order.as_ref()?.waits_for.as_deref()?;
-        Some((Cause::received(self.wait_cause, sentence), sentence))
+        Some((self.wait_cause.unwrap_or_default(), sentence))
     }
 
     /// Whether this server's chat has a leader, or could get one with this server's vote.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn can_serve_chat(&self) -> bool {
         // The first entry has only the members.
         let can_vote = self.order.as_ref().is_none_or(|order| {
@@ -130,11 +129,11 @@ impl ClusterStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PushStatus {
     /// The subscribed devices.
-    pub(crate) devices: u64,
+    pub devices: u64,
     /// How many of them are failing.
-    pub(crate) failing: u64,
+    pub failing: u64,
     /// The attempts that have failed since the server started.
-    pub(crate) failures: u64,
+    pub failures: u64,
 }
 
 /// Logins with a password, in [`ClusterStatus`].
@@ -150,7 +149,7 @@ pub struct LoginStatus {
 
 /// STATUS, the request. Without content it asks for the first rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StatusRequest {
+pub(crate) struct StatusRequest {
     /// Asks for what follows: [`ClusterStatus::next`] of the previous answer. STATS uses it in the same way.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,

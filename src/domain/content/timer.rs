@@ -95,11 +95,6 @@ impl TimerRequest {
         Self::Set(Timer { id, what, at, text, ..Timer::default() })
     }
 
-    /// Whether it sets a timer with a quotation.
-    pub(crate) fn is_quoting(&self) -> bool {
-        matches!(self, Self::Set(Timer { quote: Some(_), .. }))
-    }
-
     /// The rule that the request names, unless that ends a repetition.
     pub(crate) fn repeat(&self) -> Option<&Repeat> {
         let given = match self {
@@ -109,11 +104,6 @@ impl TimerRequest {
             Self::Cancel { .. } | Self::List => return None,
         };
         given.as_deref().filter(|rule| **rule != Repeat::default())
-    }
-
-    /// The card of the timer that it sets.
-    pub(crate) fn link_preview(&self) -> Option<&LinkPreview> {
-        if let Self::Set(timer) = self { timer.link_preview.as_deref() } else { None }
     }
 
     /// What is wrong with it, if anything.

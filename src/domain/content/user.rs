@@ -9,25 +9,19 @@ use crate::domain::ids::NodeId;
 
 /// CLIENT_JOIN, beside the fields of [`ClientJoin`](super::ClientJoin): the notices that the client wants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Accepts {
+pub(crate) struct Accepts {
     /// Names of [types](crate::domain::Kind). Unknown ones are ignored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<String>,
+    /// Whether it reads and writes in rooms without joining them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) visits: bool,
 }
 
-/// CLIENT_JOIN, beside [`Accepts`]: whether the client is a *visitor*.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Visits {
-    /// With an account, it writes and reads without JOIN_ROOM in the existing rooms that it could join. The ACK of its CHAT has the `seq`.
-    #[serde(default)]
-    pub visits: bool,
-}
-
-/// What a server reads of CLIENT_JOIN beside the released [`ClientJoin`](super::ClientJoin): [`Accepts`], [`Visits`], and the later fields.
+/// What a server reads of CLIENT_JOIN beside [`ClientJoin`](super::ClientJoin): [`Accepts`], and the other fields.
 /// A field of the wrong type counts as absent.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-#[cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct Wishes {
     #[serde(deserialize_with = "or_default")]
@@ -87,17 +81,17 @@ impl Profile {
     pub(crate) const TEXT_BYTES_MAX: usize = 200;
 
     /// Whether the user wants to see what was said while no client was connected.
-    pub fn wants_missed(&self) -> bool {
+    pub(crate) fn wants_missed(&self) -> bool {
         self.has_no_positions && !self.is_bot
     }
 
     /// Whether `text` has only characters that a login name may have.
-    pub fn is_login(text: &str) -> bool {
+    pub(crate) fn is_login(text: &str) -> bool {
         !text.contains(|c: char| c.is_whitespace() || c.is_control() || ":!@".contains(c))
     }
 
     /// Whether `user` may have this profile: the texts are short, and the shown name is the name of the user.
-    pub fn is_valid_for(&self, user: &str) -> bool {
+    pub(crate) fn is_valid_for(&self, user: &str) -> bool {
         let is_text =
             |text: &String| text.len() <= Self::TEXT_BYTES_MAX && !text.contains(char::is_control);
         (self.shown.is_empty() || self.shown.eq_ignore_ascii_case(user))
@@ -142,7 +136,7 @@ impl Leave {
 
 /// HEARTBEAT from a client. Without content, or with `false`, it is a sign of life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClientHeartbeat {
+pub(crate) struct ClientHeartbeat {
     /// The ACK comes after everything that was committed when the request arrived.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub latest: bool,
@@ -150,7 +144,7 @@ pub struct ClientHeartbeat {
 
 /// USERS, the request: asks who is connected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UsersRequest {
+pub(crate) struct UsersRequest {
     /// Asks for these users only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names: Option<Vec<String>>,

@@ -30,7 +30,7 @@ pub fn partners(room_id: &str) -> Option<(&str, &str)> {
 }
 
 /// The user with whom `user` talks in `room_id`. `None` if that is not a conversation of `user`.
-pub fn partner<'a>(room_id: &'a str, user: &str) -> Option<&'a str> {
+pub(crate) fn partner<'a>(room_id: &'a str, user: &str) -> Option<&'a str> {
     let (first, last) = partners(room_id)?;
     if first == user { Some(last) } else { (last == user).then_some(first) }
 }

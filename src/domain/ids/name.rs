@@ -39,7 +39,7 @@ pub struct NameFault {
 
 impl Name {
     /// Whether `text` is a valid name as it is, in small letters.
-    pub fn is_valid(text: &str) -> bool {
+    pub(crate) fn is_valid(text: &str) -> bool {
         let (letter, others) = (|c: &u8| c.is_ascii_lowercase(), text.as_bytes());
         let is_usual = |c: &u8| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
         others.first().is_some_and(letter)
@@ -53,7 +53,7 @@ impl Name {
     }
 
     /// Derives a name from `text`, which may be anything. Different texts may give the same name.
-    pub fn resembling(text: &str) -> Self {
+    pub(crate) fn resembling(text: &str) -> Self {
         Self(resembling(text, NAME_CHARS_MAX).into())
     }
 

@@ -35,7 +35,7 @@ fn renewed_origin(origin: &str, old_room: &str) -> Result<Incarnation, Fault> {
 }
 
 /// Converts the names in `msg`, a CHAT of the log. Every server gets the same result.
-pub fn renewed(mut msg: Message) -> Message {
+pub(crate) fn renewed(mut msg: Message) -> Message {
     if !Name::is_valid(&msg.sender_id) {
         msg.sender_id = Name::of_old(&msg.sender_id).into();
     }

@@ -123,7 +123,6 @@ pub(crate) fn contact(text: &str) -> Result<String, String> {
 }
 
 /// The address of a meeting service, so that the name of a meeting can be appended. An empty one stays empty.
-#[cfg(any(test, fuzzing, feature = "replicated-log"))]
 pub(crate) fn meeting_url(text: &str) -> Result<String, String> {
     let text = trim(text);
     if text.is_empty() {

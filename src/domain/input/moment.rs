@@ -9,7 +9,7 @@ mod vocabulary;
 use std::time::Duration;
 
 use jiff::civil::{Date, Time, Weekday};
-use jiff::{ToSpan, Zoned};
+use jiff::{ToSpan, ZonedDateTime};
 
 use self::clock::clock;
 use self::vocabulary::{may_continue, weekday};
@@ -22,7 +22,7 @@ const EXAMPLES: &str = "write one such as 20m, 17:00, tomorrow 9:00, monday or 2
 
 /// A time, and the words after it.
 struct Moment<'a> {
-    then: Zoned,
+    then: ZonedDateTime,
     rest: &'a str,
     /// Whether both the day and the time of day were given.
     is_complete: bool,
@@ -31,7 +31,7 @@ struct Moment<'a> {
 }
 
 /// The time that `text` begins with, in milliseconds since 1970, and the rest of `text`.
-pub(crate) fn leading<'a>(text: &'a str, now: &Zoned) -> Result<(u64, &'a str), String> {
+pub(crate) fn leading<'a>(text: &'a str, now: &ZonedDateTime) -> Result<(u64, &'a str), String> {
     let colon = at_colon(text);
     let ended = colon.and_then(|(time, rest)| {
         Some((moment(time, now).filter(|found| found.rest.is_empty())?.then, rest))
@@ -60,7 +60,10 @@ fn at_colon(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-fn without_colon<'a>(text: &'a str, now: &Zoned) -> Result<(Zoned, &'a str), String> {
+fn without_colon<'a>(
+    text: &'a str,
+    now: &ZonedDateTime,
+) -> Result<(ZonedDateTime, &'a str), String> {
     let Moment { then, rest, is_complete, doubtful } = moment(text, now).ok_or_else(|| {
         format!("begins with no time, or with a day that does not exist; {EXAMPLES}")
     })?;
@@ -72,7 +75,7 @@ fn without_colon<'a>(text: &'a str, now: &Zoned) -> Result<(Zoned, &'a str), Str
     }
 }
 
-fn moment<'a>(text: &'a str, now: &Zoned) -> Option<Moment<'a>> {
+fn moment<'a>(text: &'a str, now: &ZonedDateTime) -> Option<Moment<'a>> {
     on_calendar(text, now).or_else(|| after_span(text, now))
 }
 
@@ -112,7 +115,7 @@ fn day(text: &str, today: Date) -> Option<(Date, &str)> {
     Some((date.ok()?, rest))
 }
 
-fn on_calendar<'a>(text: &'a str, now: &Zoned) -> Option<Moment<'a>> {
+fn on_calendar<'a>(text: &'a str, now: &ZonedDateTime) -> Option<Moment<'a>> {
     let (date, time, rest, is_complete, doubtful) = if let Some((date, rest)) =
         day(text, now.date())
     {
@@ -131,7 +134,7 @@ fn on_calendar<'a>(text: &'a str, now: &Zoned) -> Option<Moment<'a>> {
             (next, clock.time, clock.rest, false, clock.doubtful)
         }
     };
-    let then = date.to_datetime(time).to_zoned(now.time_zone().clone()).ok()?;
+    let then = date.to_datetime(time).to_zoned_datetime(now.time_zone().clone()).ok()?;
     Some(Moment { then, rest, is_complete, doubtful })
 }
 
@@ -153,7 +156,7 @@ fn span(text: &str) -> Option<Span<'_>> {
     Some(Span { length: duration(&word).ok()?, word, is_one_word, rest })
 }
 
-fn after_span<'a>(text: &'a str, now: &Zoned) -> Option<Moment<'a>> {
+fn after_span<'a>(text: &'a str, now: &ZonedDateTime) -> Option<Moment<'a>> {
     let unit = |span: &Span| span.word.chars().find(char::is_ascii_alphabetic);
     let first = span(after(&["in"], text).unwrap_or(text))?;
     // `1h 30m` is one span. In `20m 1h walk` and `1h 30 minutes left`, the second number may begin the text.

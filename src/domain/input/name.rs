@@ -30,11 +30,6 @@ pub(crate) fn is_converted(text: &str, name: &Name) -> bool {
     !bare(text).eq_ignore_ascii_case(name)
 }
 
-/// `name` with the capital letters that it has in `text`. A server may have kept `Ops` apart from `ops`.
-pub(crate) fn spelling<'a>(text: &'a str, name: &'a str) -> &'a str {
-    Some(bare(text)).filter(|text| text.eq_ignore_ascii_case(name)).unwrap_or(name)
-}
-
 fn bare(text: &str) -> &str {
     trim(text).trim_start_matches(['@', '#'])
 }

@@ -50,7 +50,6 @@ pub(crate) struct Atom {
 }
 
 /// The atoms of `text`, in order. `is_known` is asked for the names that an `@` may mean, in small letters, until it accepts one.
-#[cfg(any(test, feature = "web"))]
 pub(crate) fn atoms(text: &str, is_known: impl FnMut(&str) -> bool) -> Vec<Atom> {
     atoms_with(text, is_known, |_| None)
 }

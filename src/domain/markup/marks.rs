@@ -110,7 +110,6 @@ pub(crate) fn marks(line: &str) -> Vec<(Range<usize>, Role)> {
 }
 
 /// Where `line` needs a backslash to have no pair.
-#[cfg(feature = "web")]
 pub(super) fn openers(line: &str) -> Vec<usize> {
     let has_pair = marks(line).iter().any(|(_, role)| *role == Role::Opens);
     let opens = |(run, sign, sides): &(Range<usize>, char, Sides)| {

@@ -19,7 +19,6 @@ fn is_in_name(c: char) -> bool {
 }
 
 /// Whether `text` is an `@` and a word that can be a user name.
-#[cfg(feature = "web")]
 pub(crate) fn is_mention_of_name(text: &str) -> bool {
     text.strip_prefix('@').is_some_and(|name| !name.is_empty() && name.chars().all(is_in_name))
 }
@@ -53,7 +52,6 @@ pub(crate) fn plain(text: &str) -> Cow<'_, str> {
 }
 
 /// `text` in which each mention of one of `names` is exact.
-#[cfg(all(feature = "replicated-log", feature = "web"))]
 pub(crate) fn with_marks(text: &str, names: &std::collections::BTreeSet<&str>) -> String {
     use crate::domain::markup::{AtomKind, atoms};
     if names.is_empty() {
@@ -78,7 +76,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg(all(feature = "replicated-log", feature = "web"))]
     fn a_listed_name_leaves_a_display_name_alone() {
         let names = ["max"].into();
         assert_eq!(with_marks("@max, ask @Max Power", &names), "@max\u{200a}, ask @Max Power");

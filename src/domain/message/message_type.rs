@@ -1,6 +1,6 @@
 //! How a [`Message`] holds its [`Kind`]. No other module knows this.
 //!
-//! Programs match on all variants of [`MessageType`], and build a `Message` from all its fields. So neither can grow. In memory, a SEARCH
+//! The hash chain covers the form in memory, so that form is part of the data format. In memory, a SEARCH
 //! is a HISTORY without a room. Any other newer type is the [`CARRIER`], with a content that begins with the real type. On the wire and in
 //! the log all types are alike:
 //!

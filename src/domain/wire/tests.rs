@@ -16,7 +16,7 @@ use crate::domain::content::{
     TermStart, TopicChange, Users, UsersRequest, Welcome,
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
-use crate::domain::content::{SearchPage, SearchRequest, search_frame};
+use crate::domain::content::{SearchPage, SearchRequest};
 use crate::domain::{
     Address, Cause, Content, ErrorReply, Incarnation, Kind, Message, content, raft_content,
 };
@@ -75,7 +75,6 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "SettingsAnswer" => rewrite::<content::settings::SettingsAnswer>(content),
         "Enrolment" => rewrite::<content::enrolment::Enrolment>(content),
         "CertificateRequest" => rewrite::<content::certificate::CertificateRequest>(content),
-        #[cfg(feature = "sites")]
         "Order" => rewrite::<crate::server::replicated_log::sites::orders::Order>(content),
         "Deletion" => rewrite::<Deletion>(content),
         "HistoryRequest" => rewrite::<HistoryRequest>(content),
@@ -112,7 +111,6 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Join" => rewrite::<Join>(content),
         "JoinAck" => rewrite::<JoinAck>(content),
         "MembersContent" => rewrite::<MembersContent>(content),
-        #[cfg(feature = "replicated-log")]
         "Machines" => rewrite::<content::machines::Machines>(content),
         "TermStart" => rewrite::<TermStart>(content),
         "RequestVote" => rewrite::<raft_content::RequestVote>(content),
@@ -136,7 +134,6 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "Revision" => rewrite::<content::controls::Revision>(content),
         "CommandStep" => rewrite::<content::bots::CommandStep>(content),
         "MomentRequest" => rewrite::<content::bots::MomentRequest>(content),
-        "Visits" => rewrite::<content::Visits>(content),
         "Accepts" => rewrite::<content::Accepts>(content),
         "Edit" => rewrite::<content::Edit>(content),
         "React" => rewrite::<content::React>(content),
@@ -196,7 +193,7 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
 fn every_example_reads_and_writes_back_the_same() {
     for (content_type, line) in examples() {
         let message = Message::deserialize(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert_eq!(String::from_utf8_lossy(&search_frame(&message)), line);
+        assert_eq!(String::from_utf8_lossy(&message.to_frame()), line);
         match (content_type, &message.content) {
             (_, Content::Empty) | ("no type", Content::Text(_)) => {}
             ("no type", _) if message.rules().since.is_some() => {}

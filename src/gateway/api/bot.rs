@@ -230,16 +230,6 @@ impl Drop for Client<'_> {
 }
 
 impl Bot<'_, '_> {
-    /// Whether its program was set up before version 0.6, and so expects the meaning that a request had then.
-    pub(super) fn is_before_0_6(&self) -> bool {
-        self.client.server.is_before_0_6(&self.name, self.salt.is_none().then(|| self.token.id()))
-    }
-
-    /// Whether its program may have been set up before version 0.8, and so expects only exact hits of a search.
-    pub(super) fn may_predate_0_8(&self) -> bool {
-        self.client.server.may_predate_0_8(&self.name, self.salt.is_none().then(|| self.token.id()))
-    }
-
     /// A hash of `parts` that only the holders of the token can compute.
     pub(super) fn digest<const N: usize>(&self, parts: &[&str]) -> [u8; N] {
         digest(&self.salt.map_or_else(|| self.token.reveal(), |it| it.to_string()), parts)

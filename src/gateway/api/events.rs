@@ -8,7 +8,6 @@
 //!
 //! The id of an event has the [`Positions`] of the stream, so any server resumes from it without gap or repeat. The stream follows the
 //! account's memberships, unless it lists rooms. Its session joins the listed rooms.
-//! A token from before version 0.6 gets only its conversations, unless it asks for more: its program may take each message as an order.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -240,7 +239,7 @@ pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     let log = log.ok_or_else(|| ApiError::new("NOT_READY", "this server is catching up"))?;
     let (mut positions, is_restored) = last.resume(rooms, &log)?;
     positions.stamp = Some((log.cluster, log.time_ms));
-    let has_list = list.is_some() || !memberships.unwrap_or_else(|| !bot.is_before_0_6());
+    let has_list = list.is_some() || memberships == Some(false);
     let (conn, is_chunked) = (bot.client.conn, head.is_new);
     let written_at = Instant::now();
     let mut stream =

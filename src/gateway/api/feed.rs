@@ -41,7 +41,6 @@ pub(super) struct Pending {
     /// A joined room from which a moderator has removed the account.
     lost_room: Option<String>,
     /// Whether the server is about to stop.
-    #[cfg(feature = "slack")]
     must_end: bool,
     /// Present while the thread waits. So the pipe never has more than one byte, and a write cannot block.
     bell: Option<Arc<PipeWriter>>,
@@ -54,7 +53,6 @@ impl Pending {
         let _ = self.bell.take().map(|bell| (&*bell).write(&[0]));
     }
 
-    #[cfg(feature = "slack")]
     pub(super) fn ask_to_end(&mut self) {
         self.must_end = true;
         self.ring();
@@ -143,7 +141,6 @@ impl<'a, 'b> Feed<'a, 'b> {
     }
 
     /// Whether the server is about to stop.
-    #[cfg(feature = "slack")]
     pub(super) fn must_end(&self) -> bool {
         self.with_news(|news| news.must_end)
     }
@@ -166,7 +163,6 @@ impl<'a, 'b> Feed<'a, 'b> {
         let is_open = mail.is_open;
         let news = mail.news.get_or_insert_default();
         let is_idle = is_open && !(news.has_events && takes_events) && news.commands.is_empty();
-        #[cfg(feature = "slack")]
         let is_idle = is_idle && !news.must_end;
         news.bell = is_idle.then(|| Arc::clone(&self.bell.1));
         drop(mail);

@@ -96,7 +96,6 @@ impl<R: Read> Form<R> {
     }
 
     /// Reads `source` up to the content of its first file. Each client has another name for that field.
-    #[cfg(feature = "slack")]
     pub(super) fn at_file(source: R, content_type: &str) -> io::Result<Self> {
         let (mut form, mut left) = (Self::open(source, content_type)?, BUFFER_BYTES as u64);
         while let Some(part) = form.next_part()? {
@@ -154,7 +153,7 @@ pub(super) fn fields(
 }
 
 /// Reads `data` as a form, and as the file in a form, for the fuzzer.
-#[cfg(all(any(test, fuzzing), feature = "slack"))]
+#[cfg(any(test, fuzzing))]
 pub(super) fn play(data: &[u8]) {
     let file_of = |form: &[u8]| {
         let mut bytes = Vec::new();
@@ -177,7 +176,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg(feature = "slack")]
     fn a_file_is_whole_wherever_the_buffer_ends() {
         let near_misses = b"\r\n--\r".repeat(BUFFER_BYTES / 5);
         for size in (0..10).chain(BUFFER_BYTES - 140..BUFFER_BYTES - 100) {
@@ -186,7 +184,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(feature = "slack")]
     fn only_a_limited_part_of_a_form_precedes_its_file() {
         let field = "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n";
         let file = "--b\r\nContent-Disposition: form-data; name=file\r\n\r\nx\r\n--b--";

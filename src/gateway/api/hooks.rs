@@ -77,7 +77,7 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
         let reason = format!("as Markdown, a text has at most {most} bytes (--frame-bytes-max)");
         return Err(ApiError::new("TOO_LARGE", reason));
     }
-    // Version 0.5 has stored the key of a text without these marks.
+    // A repeat has the same key, even if its names have got other marks.
     let plain = without_marks(&text);
     let key = key.map(|key| bot.keyed(key, &["message", &room, plain.as_ref().unwrap_or(&text)]));
     bot.post(&room, &text, key)?;
@@ -86,36 +86,27 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
 
 /// The message in `body`, with the names for its ids. No server is asked while a body is parsed, so that may happen twice.
 fn text_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<String, ApiError> {
-    let is_before_0_6 = bot.is_before_0_6();
-    let parse = |imported| {
-        bot.client
-            .seats
-            .parse(&body, |body| text_of((body, content_type), &imported, is_before_0_6))
-    };
+    let parse =
+        |imported| bot.client.seats.parse(&body, |body| text_of((body, content_type), &imported));
     let (text, ids) = parse(Imported::new())?;
     let imported = slack_ids::names_of(bot.client.server, ids);
     if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
 }
 
 /// The message in `body`, and the ids in it that `imported` lacks. Its media type is ignored: `curl -d` calls JSON a form.
-/// For a webhook from before version 0.6, `link_names` is an unknown field.
 pub(super) fn text_of(
     (body, content_type): (&[u8], &str),
     imported: &Imported,
-    is_before_0_6: bool,
 ) -> Result<(String, BTreeSet<SlackId>), ApiError> {
     let body = decode(body).unwrap_or_else(|_| loose::text(body));
     let fields = form::fields(&body, content_type, FIELDS_MAX).unwrap_or_default();
     let part = fields.iter().find(|(name, _)| name == "payload").map(|(_, payload)| &**payload);
     // Scripts do not always encode their form.
     let unencoded = parse(body.strip_prefix("payload=").or(part).unwrap_or(&body));
-    let mut payload = unencoded.or_else(|error| {
+    let payload = unencoded.or_else(|error| {
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
         parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
     })?;
-    if let Some(fields) = payload.as_object_mut().filter(|_| is_before_0_6) {
-        fields.remove("link_names");
-    }
     let (text, ids) = slack_text::of_webhook(&payload, imported);
     if text.trim().is_empty() {
         return Err(ApiError::new(
@@ -142,7 +133,7 @@ mod tests {
     use super::*;
 
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
-        Ok(super::text_of((body, ""), &Imported::new(), false)?.0)
+        Ok(super::text_of((body, ""), &Imported::new())?.0)
     }
     use crate::system::text::tests::as_saved;
 

@@ -127,7 +127,7 @@ pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
     let (query, before) = (call.text("q")?, call.number("before")?);
     let similar = call.flag("similar")?;
     let mut bot = call.bot()?;
-    let exact = similar.map_or_else(|| bot.may_predate_0_8(), |similar| !similar);
+    let exact = similar == Some(false);
     let query = query.ok_or_else(|| ApiError::invalid("the parameter q is missing"))?;
     let asked = SearchRequest { query, before, exact, ..SearchRequest::default() };
     let page: SearchPage =

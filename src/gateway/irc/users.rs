@@ -74,7 +74,6 @@ impl Session<'_> {
                 Err(error) if error.code == "INVALID_FIELD" => {
                     return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &error.reason));
                 }
-                // Older servers have only the real name of the connection.
                 _ => drop(self.display_names.remove(&self.nick.to_ascii_lowercase())),
             }
         }

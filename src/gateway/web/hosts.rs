@@ -9,7 +9,6 @@
 
 use std::net::IpAddr;
 
-pub use crate::compat::status::Hosts;
 use crate::domain::content::ServerStatus;
 use crate::domain::visible::visible;
 

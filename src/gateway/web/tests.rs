@@ -284,7 +284,6 @@ fn a_page_behind_a_wrong_proxy_gets_its_scripts_and_can_ask_what_is_wrong() {
     assert!(answer(&get("/", irc)).starts_with("HTTP/1.1 403 "));
 }
 
-#[cfg(feature = "tls")]
 #[test]
 fn without_tls_only_the_page_of_the_certificate_is_served() {
     let key = crate::domain::Key::new([1; 32]);

@@ -40,7 +40,6 @@ pub(crate) struct Download {
 /// The server behind the gateway. Each call may take long.
 pub(crate) trait Files {
     /// The size that was reserved for the upload to `path`.
-    #[cfg(feature = "slack")]
     fn reserved(&self, path: &str) -> Result<u64, Refused>;
 
     /// Stores the `size` bytes of `body` under `path`, on a majority. A refusal comes before the first read, if it can.

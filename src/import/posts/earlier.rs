@@ -13,7 +13,6 @@ use crate::import::plan::Plan;
 use crate::import::records::{Attachment, Export, FILES_OF_OTHERS, ImportError, Post};
 use crate::import::spool::Sorted;
 use crate::import::spool_fault;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::storage::uploads::hash_of;
 
 /// The parts of late replies lie between this number and its double. Those of [placeholders](super::postponed) are higher.
@@ -32,14 +31,12 @@ pub(in crate::import) enum Fate {
     Deleted,
     /// The room does not have its message.
     Orphaned,
-    /// The servers are too old to be asked.
-    Unknown,
 }
 
 /// What the cluster has of a post with files.
 #[derive(Debug, Default)]
 pub(in crate::import) struct Earlier {
-    /// The number of its messages without the late replies, if the servers have told it.
+    /// The number of its messages without the late replies, if the servers were asked.
     pub(super) messages: Option<u64>,
     /// One for each attachment.
     pub(in crate::import) fates: Vec<Fate>,
@@ -67,19 +64,14 @@ pub(in crate::import) fn compare(
         if post.attachments.is_empty() || !room.runs.contain(key) {
             continue;
         }
-        let asked = (plan.rules >= V0_8).then(|| link.parts_of(room.source.clone(), key));
-        let parts = asked.transpose()?;
-        let mut fates = match &parts {
-            Some(parts) => fates_of(&post.attachments, parts, |file| hash_in(export, file))?,
-            None => vec![Fate::Unknown; post.attachments.len()],
-        };
+        let parts = link.parts_of(room.source.clone(), key)?;
+        let mut fates = fates_of(&post.attachments, &parts, |file| hash_in(export, file))?;
         for (file, fate) in post.attachments.iter().zip(&mut fates) {
             if *fate != Fate::Stored && is_postponed(file, key, &room.runs) {
                 *fate = Fate::Postponed;
             }
         }
-        let messages =
-            parts.map(|parts| parts.iter().filter(|stored| !is_late(stored.part)).count() as u64);
+        let messages = Some(parts.iter().filter(|stored| !is_late(stored.part)).count() as u64);
         plan.earlier.insert((number, key), Earlier { messages, fates });
     }
     Ok(())
@@ -145,9 +137,6 @@ impl Sender<'_> {
             }
             (Fate::Deleted, _) => DELETED,
             (Fate::Orphaned, _) => FILES_OF_OTHERS,
-            (Fate::Unknown, _) => {
-                "files of earlier messages, which only version 0.8 on all servers can check and add"
-            }
             (_, None) => "files of accounts that were removed after an earlier import",
             (Fate::Postponed, Some(by)) => {
                 return self.send_postponed((file, &by), post, (key, number));

@@ -12,7 +12,6 @@ use super::{Sender, Uploaded, name_of};
 use crate::domain::content::import::{ImportedPost, PostKey, Runs};
 use crate::domain::ids::Name;
 use crate::import::records::{Attachment, ImportError, Post};
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
 /// The bits that are set in the part of each placeholder. No post has so many parts of its own.
 const PLACEHOLDER: u32 = (1 << 31) | 1;
@@ -78,14 +77,14 @@ impl Sender<'_> {
         self.push(all)
     }
 
-    /// Whether the post and the placeholder of `file` still exist. If not, this reports the file. Older servers cannot be asked.
+    /// Whether the post and the placeholder of `file` still exist. If not, this reports the file.  
     fn is_wanted(
         &mut self,
         file: &Attachment,
         key: PostKey,
         number: usize,
     ) -> Result<bool, ImportError> {
-        let Some(link) = self.link.as_mut().filter(|_| self.plan.rules >= V0_7) else {
+        let Some(link) = self.link.as_mut() else {
             return Ok(true);
         };
         let (_, placeholder) = keys_of(file, key);

@@ -171,7 +171,6 @@ fn a_slow_client_gets_whole_frames_then_slow_consumer_then_the_end() {
 }
 
 #[test]
-#[cfg(feature = "web")]
 fn a_page_that_reads_too_slowly_gets_a_close_frame_after_the_error() {
     let threads = Threads::new("n1");
     let (outgoing, mut far) = pair(100_000, &threads);

@@ -113,7 +113,6 @@ impl Outgoing {
     }
 
     /// Writes all of `bytes` within `limit`. Blocks: only for the thread that reads, while nothing is queued.
-    #[cfg(any(feature = "irc", feature = "web"))]
     pub(in crate::network) fn write_all(&self, bytes: &[u8], limit: Duration) -> io::Result<()> {
         let deadline = Instant::now() + limit;
         let mut records = Vec::new();

@@ -25,15 +25,12 @@ pub(in crate::network) enum Opening {
     /// A message, or nothing: the other side has closed.
     Messages,
     /// A request of HTTP.
-    #[cfg(feature = "web")]
     Http,
     /// A command of IRC.
-    #[cfg(feature = "irc")]
     Irc,
 }
 
 /// The first words of IRC clients, in any case.
-#[cfg(feature = "irc")]
 const IRC_WORDS: [&[u8]; 8] =
     [b"CAP", b"PASS", b"NICK", b"USER", b"PING", b"QUIT", b"AUTHENTICATE", b"WEBIRC"];
 
@@ -41,7 +38,6 @@ impl Opening {
     /// The protocol of a connection that begins with `bytes`. `None` if more of them are needed.
     fn of(bytes: &[u8]) -> Option<Self> {
         let first = *bytes.first()?;
-        #[cfg(feature = "irc")]
         {
             let end = bytes.iter().position(|byte| b" \r\n".contains(byte));
             let word = &bytes[..end.unwrap_or(bytes.len())];
@@ -57,7 +53,6 @@ impl Opening {
             }
         }
         // GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS.
-        #[cfg(feature = "web")]
         if b"GHPDO".contains(&first) {
             return Some(Self::Http);
         }
@@ -140,7 +135,7 @@ impl TCPConnection {
     }
 
     /// Whether the connection uses TLS.
-    pub fn is_encrypted(&self) -> bool {
+    pub(crate) fn is_encrypted(&self) -> bool {
         self.outgoing.tls().is_some()
     }
 

@@ -19,12 +19,12 @@ impl TCPConnection {
     }
 
     /// Queues a line of the client's own protocol for the next [`flush`](Self::flush). It ends with `\r`.
-    pub fn queue_line(&self, line: &[u8]) {
+    pub(crate) fn queue_line(&self, line: &[u8]) {
         self.outgoing.queue_line(line, self.framing());
     }
 
     /// [`wait_resumed`](Self::wait_resumed), at most until `deadline`.
-    pub fn wait_resumed_until(&self, deadline: Instant) {
+    pub(crate) fn wait_resumed_until(&self, deadline: Instant) {
         self.between_turns(|| self.outgoing.wait_resumed_until(deadline));
     }
 }

@@ -157,7 +157,6 @@ fn a_client_is_disconnected_for_many_bytes_that_belong_to_no_request() {
 }
 
 #[test]
-#[cfg(feature = "web")]
 fn a_client_that_does_not_read_gets_no_more_pongs() {
     let (conn, mut far) = pair(None);
     conn.set_party(Party::Client);

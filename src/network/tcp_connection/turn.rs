@@ -35,7 +35,7 @@ impl TCPConnection {
     }
 
     /// Lets the readers of other unidentified connections run. The reader must call this before it waits for anything but this connection.
-    pub fn end_turn(&self) {
+    pub(crate) fn end_turn(&self) {
         self.turn.end();
     }
 

@@ -30,7 +30,6 @@ impl TCPConnection {
     ///
     /// A client that has only finished sending looks the same, until it is sent something. So both get an interim answer, to which only a
     /// closed socket replies with a reset.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn is_abandoned(&self) -> bool {
         use rustix::event::{PollFd, PollFlags, Timespec, poll};
         #[cfg(target_os = "linux")]

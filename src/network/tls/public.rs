@@ -18,7 +18,7 @@ use loading::read;
 
 /// The certificate for browsers, and other clients that do not know the cluster's authority.
 #[derive(Debug)]
-pub struct PublicCertificate {
+pub(crate) struct PublicCertificate {
     chain: PathBuf,
     private_key: PathBuf,
     loaded: Mutex<Loaded>,
@@ -34,7 +34,7 @@ struct Loaded {
 
 impl PublicCertificate {
     /// Reads the files `chain` and `private_key` (PEM or DER).
-    pub fn open(chain: &Path, private_key: &Path) -> io::Result<Self> {
+    pub(crate) fn open(chain: &Path, private_key: &Path) -> io::Result<Self> {
         let texts = [read(chain)?, read(private_key)?];
         let (config, expires) = parse([chain, private_key], &texts)?;
         let loaded = Loaded { texts, config, expires }.into();
@@ -43,7 +43,7 @@ impl PublicCertificate {
 
     /// Reads the files again. True if they have changed, and new connections get the new certificate. After an error the old one stays;
     /// the same error is not reported twice.
-    pub fn reload(&self) -> io::Result<bool> {
+    pub(crate) fn reload(&self) -> io::Result<bool> {
         let texts = [read(&self.chain)?, read(&self.private_key)?];
         if self.loaded.lock().texts == texts {
             return Ok(false);
@@ -56,7 +56,7 @@ impl PublicCertificate {
     }
 
     /// When it expires, since 1970.
-    pub fn expires(&self) -> Duration {
+    pub(crate) fn expires(&self) -> Duration {
         self.loaded.lock().expires
     }
 

@@ -53,7 +53,7 @@ impl ReplicatedStorage {
     }
 
     /// [Applies](Self::apply_among) the next entry outside a server, where nobody is online.
-    pub(crate) fn apply_entry(&mut self, entry: &Entry) -> Effect {
+    pub fn apply_entry(&mut self, entry: &Entry) -> Effect {
         self.apply_among(&entry.clone().into(), |_| BTreeSet::new())
     }
 

@@ -53,7 +53,7 @@ impl super::ReplicatedStorage {
     }
 
     /// The index at which the hash chain has started; 0 if it covers the whole log.
-    pub fn chain_start(&self) -> Option<Index> {
+    pub(crate) fn chain_start(&self) -> Option<Index> {
         self.chain.link.map(|link| link.since)
     }
 

@@ -227,7 +227,7 @@ fn erasure(entry: &Message) -> Option<Change> {
     read(entry).map(Change::Erase).or_else(|| read(entry).map(Change::EraseReactions))
 }
 
-/// Decodes CLIENT_JOIN, which has two stored forms: a registration, or a session's profile. The second factor stands beside the fields of the released [`Registration`].
+/// Decodes CLIENT_JOIN, which has two stored forms: a registration, or a session's profile. The second factor stands beside the fields of [`Registration`].
 fn client_join(entry: &Message) -> Option<Change> {
     #[derive(Deserialize)]
     struct Beside {
@@ -243,7 +243,6 @@ fn imported_item(entry: &Message) -> Option<ImportItem> {
 }
 
 /// `entry`, an EDIT, REACT, PIN or DELETE, with another `index` of its message. Fields that this version does not know are kept.
-#[cfg(feature = "sites")]
 pub(super) fn with_index(entry: Message, index: crate::domain::Index) -> Message {
     let mut content: serde_json::Map<_, _> = read(&entry).unwrap_or_default();
     content.retain(|name, _| name != "$");
@@ -265,7 +264,6 @@ impl Decoded {
     }
 
     /// The same change, as the entry at `seq` with this `timestamp`.
-    #[cfg(feature = "sites")]
     pub(crate) fn at(&self, seq: Option<crate::domain::Index>, timestamp: Option<u64>) -> Self {
         let entry = Message { seq, timestamp, ..Message::clone(&self.entry) }.into();
         Self { entry, change: self.change.clone() }

@@ -16,7 +16,7 @@ use crate::domain::{Cause, Index, Message, RefusedRequest, RequestError};
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub enum Effect {
     /// A new message was stored, as the room's last one.
     Stored,
     /// The entry repeats an earlier one.
@@ -54,7 +54,8 @@ impl Effect {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[cfg_attr(test, derive(strum::EnumIter))]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Denial {
+#[expect(private_interfaces, reason = "other crates only drop it")]
+pub enum Denial {
     /// The session or the message id has expired: the message may have been applied before.
     Expired,
     /// The user name has an account, and the session has not logged in to it, or its login is over.

@@ -37,7 +37,6 @@ use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
 mod extras;
 mod later;
-#[cfg(feature = "web")]
 mod slack_ids;
 
 /// One of [`Imports::earliest`] covers this many indexes.
@@ -118,7 +117,6 @@ fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
 }
 
 /// The fingerprint by which a quotation names that message.
-#[cfg(feature = "import")]
 pub(crate) fn fingerprint_of(source: &str, key: PostKey) -> u64 {
     super::quotations::fingerprint(source, &id_of(source, key))
 }

@@ -149,30 +149,9 @@ pub(crate) enum Change {
     Refused(Letter, String),
 }
 
-impl MailEntry {
-    /// Whether the rules of 0.7 change its effect.
-    pub(super) fn uses_rules_0_7(&self, people: &People) -> bool {
-        match self {
-            Self::Forgot { email } => {
-                let mut tagged = people.accounts().tagged(&Tag::address(email));
-                tagged.any(|(_, account)| account.has_address(email))
-            }
-            Self::Of(name, Change::Set { email }) => {
-                let own = people.account(name).and_then(Account::own_address);
-                own.is_some_and(|own| own.confirmed && own.email != *email)
-            }
-            Self::Of(_, change) => matches!(change, Change::Refused(..)),
-        }
-    }
-}
+impl MailEntry {}
 
-impl People {
-    /// Whether `text` may mention an account that gets its unread mentions by mail.
-    pub(super) fn may_mail_mention_in(&self, text: &str) -> bool {
-        let collects = |account: &Account| account.mail.as_deref().is_some_and(Mailbox::collects);
-        text.contains(['@', '＠']) && self.accounts().any(collects)
-    }
-}
+impl People {}
 
 impl Mailbox {
     pub(crate) fn is_confirmed(&self) -> bool {
@@ -222,7 +201,6 @@ impl Mailbox {
     }
 
     /// Older servers drop the fields of later versions when an account moves to their site, and all servers must have the same state.
-    #[cfg(feature = "sites")]
     pub(super) fn drop_later_fields(&mut self, now: Now) {
         if !now.has_rules(V0_6) {
             (self.is_proven, self.notice) = (false, None);

@@ -48,7 +48,6 @@ mod cache;
 mod deletion;
 pub(super) mod details;
 pub(crate) mod dropped;
-mod old_methods;
 pub(crate) mod parking;
 pub(crate) mod pins;
 mod posting;
@@ -59,7 +58,6 @@ pub(super) mod times;
 mod whole;
 
 pub(crate) use cache::{CACHE_BYTES, Cache};
-pub use old_methods::RoomEntry;
 #[doc(hidden)]
 pub use room::Room;
 pub(super) use times::SavedMarks;
@@ -107,7 +105,7 @@ fn size_of(msg: &Message) -> u64 {
 
 /// All messages, by room, by index and by id.
 #[derive(Clone, Debug, Default)]
-pub struct MessageStorage {
+pub(crate) struct MessageStorage {
     rooms: SharedMap<Room>,
     /// The names of the rooms that are no conversations. There can be many more conversations.
     public: BTreeSet<String>,
@@ -290,7 +288,6 @@ impl MessageStorage {
     }
 
     /// Appends the tombstone of a message that was never here. Its time is not before that of the last one.
-    #[cfg(feature = "sites")]
     pub(super) fn append_tombstone(&mut self, gone: &Message, details: &Details) {
         let (seq, block_bytes) =
             (gone.seq.unwrap_or_default(), self.block_bytes.unwrap_or(BLOCK_BYTES));

@@ -37,7 +37,6 @@ use crate::domain::Index;
 use crate::domain::content::ancestry::terms::TermEnds;
 
 mod apply;
-#[cfg(feature = "import")]
 pub(crate) mod archive;
 pub(crate) mod audit;
 pub(crate) mod certificates;
@@ -56,8 +55,6 @@ pub(crate) mod mail;
 pub(crate) mod marks;
 pub mod messages;
 mod names;
-#[cfg(not(feature = "sites"))]
-pub(crate) mod no_sites;
 mod overview;
 pub(crate) mod people;
 pub(crate) mod push;
@@ -74,38 +71,36 @@ pub mod rooms;
 pub(crate) mod settings;
 mod shared_map;
 mod shared_table;
-#[cfg(feature = "sites")]
 pub(crate) mod sites;
 mod snapshot;
 pub(crate) mod store;
 mod unreadable;
 pub(crate) mod upgrade;
 
-pub use crate::compat::effect::{Applied, Refusal};
 pub use accounts::{Account, Login};
 pub(crate) use change::{Change, Decoded};
 pub(crate) use editors::{MarkEditor, MessageEditor, PeopleEditor, RoomEditor};
-pub(crate) use effect::{Denial, Effect, Noted};
+pub(crate) use effect::Denial;
+pub use effect::Effect;
+pub(crate) use effect::Noted;
+pub(crate) use messages::MessageStorage;
 #[doc(hidden)]
 pub use messages::Room;
-pub use messages::dropped::dropped_by;
-pub use messages::{MessageStorage, RoomEntry};
 pub(super) use names::KEEPS_APART;
-#[cfg(not(feature = "sites"))]
-pub(crate) use no_sites as sites;
 pub(crate) use overview::Overview;
 pub(crate) use people::People;
-pub use people::former::Erasure;
+pub(crate) use people::former::Erasure;
 pub(crate) use people::tags::Tag;
 pub use people::{accounts, sessions};
 use relation::Relation;
 pub(crate) use rights::Rights;
 pub use rooms::access::Access;
 pub(crate) use rooms::invitations::members_of;
-pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
+pub use sessions::Session;
+pub(crate) use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS};
 use shared_map::SharedMap;
 use shared_table::SharedTable;
-pub use snapshot::{FrozenStorage, Online, SnapshotError};
+pub(crate) use snapshot::Online;
 
 /// The last applied entry, and the rules that hold from there on.
 #[derive(Clone, Copy, Debug, Default)]

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effect, Overview, ReplicatedStorage};
 use crate::domain::Message;
-use crate::domain::ids::{Name, Named, partners};
+use crate::domain::ids::{Name, partners};
 
 /// The `message_id` of an entry that converts names and keeps them apart.
 pub(in crate::server) const KEEPS_APART: &str = "apart";
@@ -90,9 +90,10 @@ impl Renamed {
 
 impl OldNames {
     /// The name that the user or room `old` got to stay apart from another one.
-    pub(crate) fn kept_apart(&self, named: Named, old: &str) -> Option<&Name> {
+    #[cfg(test)]
+    pub(crate) fn kept_apart(&self, named: crate::domain::ids::Named, old: &str) -> Option<&Name> {
         let OldNames { users, rooms, .. } = self;
-        if named == Named::User { users.get(old) } else { rooms.get(old) }
+        if named == crate::domain::ids::Named::User { users.get(old) } else { rooms.get(old) }
     }
 }
 

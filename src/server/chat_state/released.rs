@@ -10,7 +10,7 @@ use super::rooms::RoomRules;
 use super::rooms::removals::Removal;
 use super::store::{Count, MessageStore, Needs, WhichRooms};
 use super::{Account, Erasure, ReplicatedStorage, Session};
-use crate::domain::content::{AccountContent, Rule, Statistics};
+use crate::domain::content::{Rule, Statistics};
 use crate::domain::{Entry, Index, TokenId};
 
 /// The memory of a session with its copies in snapshots, in bytes.
@@ -18,7 +18,7 @@ const SESSION_BYTES: u64 = 1536;
 
 impl ReplicatedStorage {
     /// The most memory that the messages and sessions need, in bytes.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(crate) fn memory_bytes(&self) -> u64 {
         self.messages.history().count(Count::MemoryBytes)
             + self.people.sessions().len() as u64 * SESSION_BYTES
     }
@@ -45,7 +45,10 @@ impl ReplicatedStorage {
     }
 
     /// The rooms with messages whose names are in `names`, without conversations.
-    pub fn rooms_in(&self, names: (Bound<&str>, Bound<&str>)) -> impl Iterator<Item = &String> {
+    pub(crate) fn rooms_in(
+        &self,
+        names: (Bound<&str>, Bound<&str>),
+    ) -> impl Iterator<Item = &String> {
         self.messages.history().rooms(WhichRooms::Public(names))
     }
 
@@ -63,28 +66,17 @@ impl ReplicatedStorage {
     }
 
     /// How many messages of `room_id` are later than `ms`, in milliseconds since 1970. Waits for the disk.
-    pub fn count_after(&self, room_id: &str, ms: u64) -> u64 {
+    pub(crate) fn count_after(&self, room_id: &str, ms: u64) -> u64 {
         self.messages.cache().patiently(|| self.messages.count_later(room_id, ms)).unwrap_or(0)
     }
 
     /// Whether `session` may read `room_id`. An unknown session is a stranger's.
-    pub fn may_read(&self, session: &str, room_id: &str) -> bool {
+    pub(crate) fn may_read(&self, session: &str, room_id: &str) -> bool {
         self.rights().may_read(session, room_id)
     }
 
-    /// Whether `session` may write in `room_id`.
-    pub fn may_write(&self, session: &str, room_id: &str) -> bool {
-        self.rights().check_writers(session, room_id).is_ok()
-    }
-
-    /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut
-    /// out those who manage its access list.
-    pub fn may_shut_out(&self, session: &str, user: &str, room_id: &str) -> bool {
-        self.rights().check_removing(session, user, room_id).is_ok()
-    }
-
     /// The moderators of `room_id`, by name.
-    pub fn moderators(&self, room_id: &str) -> impl Iterator<Item = &String> {
+    pub(crate) fn moderators(&self, room_id: &str) -> impl Iterator<Item = &String> {
         self.rights().moderators(room_id)
     }
 
@@ -93,29 +85,19 @@ impl ReplicatedStorage {
         self.rights().moderates(session, room_id)
     }
 
-    /// Whether `session` of `user` may write in `room_id` and change it, according to the access list and the rules.
-    pub fn may_speak(&self, session: &str, user: &str, room_id: &str) -> bool {
-        self.rights().check_writing(session, user, room_id).is_ok()
-    }
-
     /// The removal of `user` from `room_id` after the index `after`. That of an earlier owner of the name does not count.
-    pub fn removal(&self, user: &str, room_id: &str, after: Index) -> Option<&Removal> {
+    pub(crate) fn removal(&self, user: &str, room_id: &str, after: Index) -> Option<&Removal> {
         self.rights().removal(user, room_id, after)
     }
 
     /// The rules of `room_id` as users see them: without the text of the key, and without the rights of names that have other
     /// owners now. The [personal](Rule::is_personal) ones are included if they `are_wanted`.
-    pub fn told_rules(&self, room_id: &str, are_wanted: bool) -> Vec<Rule> {
+    pub(crate) fn told_rules(&self, room_id: &str, are_wanted: bool) -> Vec<Rule> {
         self.rights().told_rules(room_id, are_wanted)
     }
 
-    /// Whether any room has an access list.
-    pub fn has_access_lists(&self) -> bool {
-        self.rooms.has_access_lists()
-    }
-
     /// Whether `room_id` has an access list, or fewer than `most` rooms have one.
-    pub fn has_space_for_access_list(&self, room_id: &str, most: usize) -> bool {
+    pub(crate) fn has_space_for_access_list(&self, room_id: &str, most: usize) -> bool {
         self.rooms.has_space_for_access_list(room_id, most)
     }
 
@@ -125,7 +107,7 @@ impl ReplicatedStorage {
     }
 
     /// What `user` has told others.
-    pub fn user_notes(&self, user: &str) -> Option<&UserNotes> {
+    pub(crate) fn user_notes(&self, user: &str) -> Option<&UserNotes> {
         self.marks.user_notes(user)
     }
 
@@ -135,7 +117,7 @@ impl ReplicatedStorage {
     }
 
     /// The client of `session`, which keeps no positions, has received messages until the log time `until`.
-    pub fn note_received(&mut self, session: &str, until: Option<u64>) {
+    pub(crate) fn note_received(&mut self, session: &str, until: Option<u64>) {
         self.edit_marks().note_received(session, until);
     }
 
@@ -150,37 +132,27 @@ impl ReplicatedStorage {
     }
 
     /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.
-    pub fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
+    pub(crate) fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
         self.people.accepts_login(user, checked, token)
     }
 
     /// Whether `session` may act as `user`, now that it is connected under this name.
-    pub fn may_stay(&self, session: &str, user: &str) -> bool {
+    pub(crate) fn may_stay(&self, session: &str, user: &str) -> bool {
         self.people.may_stay(session, user)
     }
 
     /// Whether `session` has logged in to the account of `user`, and that login still counts.
-    pub fn is_logged_in(&self, session: &str, user: &str) -> bool {
+    pub(crate) fn is_logged_in(&self, session: &str, user: &str) -> bool {
         self.people.is_logged_in(session, user)
     }
 
     /// Whether the login of `session` counts now, but not at the log time `later_ms`.
-    pub fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
+    pub(crate) fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
         self.people.is_logged_out_by(session, later_ms)
     }
 
-    /// Whether `session` may request `change`. For an access list, [`access`](super::rooms::access) checks more.
-    pub fn may_request(&self, session: &str, change: &AccountContent) -> bool {
-        self.people.check_request(session, change).is_ok()
-    }
-
-    /// The log time at which the next token expires, in milliseconds since 1970.
-    pub fn next_expiry_ms(&self) -> Option<u64> {
-        self.people.next_expiry_ms()
-    }
-
     /// The first `most` accounts after the name `after`.
-    pub fn accounts_after(
+    pub(crate) fn accounts_after(
         &self,
         after: &str,
         most: usize,
@@ -194,7 +166,7 @@ impl ReplicatedStorage {
     }
 
     /// How many accounts there are.
-    pub fn count_accounts(&self) -> usize {
+    pub(crate) fn count_accounts(&self) -> usize {
         self.people.count_accounts()
     }
 
@@ -205,12 +177,12 @@ impl ReplicatedStorage {
 
     /// Whether messages of `user` are being deleted. Nobody may take the name then: the deletions would show with whom the account has
     /// talked.
-    pub fn is_erasing(&self, user: &str) -> bool {
+    pub(crate) fn is_erasing(&self, user: &str) -> bool {
         self.people.is_erasing(user)
     }
 
     /// The removed account whose messages are deleted next.
-    pub fn next_erasure(&self) -> Option<&Erasure> {
+    pub(crate) fn next_erasure(&self) -> Option<&Erasure> {
         self.people.next_erasure()
     }
 
@@ -226,17 +198,22 @@ impl ReplicatedStorage {
 
     /// Whether `user` is the name of `session`, and no other guest has taken it. A client chooses the name in its CLIENT_JOIN, but only
     /// this says who it is.
-    pub fn has_name(&self, session: &str, user: &str) -> bool {
+    pub(crate) fn has_name(&self, session: &str, user: &str) -> bool {
         self.people.has_name(session, user)
     }
 
     /// The index after which `session` may read the conversations of its user. `None` if the name is not its own.
-    pub fn reads_since(&self, session: &str) -> Option<Index> {
+    pub(crate) fn reads_since(&self, session: &str) -> Option<Index> {
         self.people.reads_since(session)
     }
 
     /// The time of the last message that was dropped, in milliseconds since 1970.
-    pub fn forgotten_ms(&self) -> u64 {
+    pub(crate) fn forgotten_ms(&self) -> u64 {
         self.messages.forgotten_ms()
+    }
+
+    /// The last index that retention has dropped in `room_id`.
+    pub fn forgotten_in(&self, room_id: &str) -> Index {
+        self.messages.forgotten_in(room_id)
     }
 }

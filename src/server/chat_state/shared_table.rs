@@ -60,11 +60,6 @@ impl<V> SharedTable<V> {
         self.iter().map(|(name, _)| name)
     }
 
-    /// Whether the condition `holds` for a value.
-    pub(crate) fn any(&self, holds: impl Fn(&V) -> bool) -> bool {
-        self.0.values().any(holds)
-    }
-
     /// The names of the values for which the condition `holds`. Looks at all values.
     pub(crate) fn names_where(&self, holds: impl Fn(&V) -> bool) -> Vec<String> {
         self.sorted_where(holds).map(|(name, _)| name.clone()).collect()

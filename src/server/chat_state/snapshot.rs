@@ -175,7 +175,7 @@ enum Line<'a> {
 
 /// A session that is online, or away for a while.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Online {
+pub(crate) struct Online {
     /// The server that it connected to.
     pub server: Incarnation,
     /// The number of the last change that this server has requested.
@@ -207,7 +207,7 @@ pub struct FrozenStorage {
 impl FrozenStorage {
     /// Adds the sessions that are online.
     #[must_use]
-    pub fn with_online(mut self, online: BTreeMap<String, Online>) -> Self {
+    pub(crate) fn with_online(mut self, online: BTreeMap<String, Online>) -> Self {
         self.head.lines += online.len();
         Self { online, ..self }
     }
@@ -322,7 +322,7 @@ impl ReplicatedStorage {
     }
 
     /// Whether `other` has the same messages, accounts and access lists, and the same head if both have one.
-    pub fn has_same_chat(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_chat(&self, other: &Self) -> bool {
         self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
             && **self.people.accounts() == **other.people.accounts()
             && self.rooms.access() == other.rooms.access()
@@ -331,7 +331,7 @@ impl ReplicatedStorage {
     }
 
     /// Checks that `state` is a valid snapshot that ends at `seq`.
-    pub fn check_snapshot(state: &PackedBytes, seq: Index) -> Result<(), String> {
+    pub(crate) fn check_snapshot(state: &PackedBytes, seq: Index) -> Result<(), String> {
         let storage = Self::from_saved(state).map_err(|error| error.to_string())?;
         match storage.applied() {
             applied if applied == seq => Ok(()),

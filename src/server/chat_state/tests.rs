@@ -1,5 +1,6 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
+use super::store::{Item, Key, MessageStore as _, Seek};
 use super::*;
 use crate::domain::content::{Deletion, Registration, TermStart};
 use crate::domain::ids::{Name, Named};
@@ -8,6 +9,7 @@ use crate::domain::{Content, Entry, Kind, Message};
 mod files;
 mod guests;
 mod members;
+mod old_logs;
 mod random;
 mod rights;
 mod unreadable;
@@ -49,6 +51,12 @@ fn storage() -> ReplicatedStorage {
     assert_eq!(storage.apply_entry(&join(1, "s", 5, 5)), Effect::Registered);
     assert_eq!(storage.apply_entry(&join(2, "t", 5, 5)), Effect::Registered);
     storage
+}
+
+/// The indexes of the lobby's messages, tombstones and deletions.
+fn indexes_in_lobby(storage: &ReplicatedStorage) -> Vec<Index> {
+    let next = |after| storage.messages.seek("lobby", Seek::Entry { after }).unwrap();
+    std::iter::successors(next(0), |item| next(item.seq())).map(Item::seq).collect()
 }
 
 #[test]
@@ -133,22 +141,22 @@ fn what_is_forgotten_leaves_sessions_and_accounts() {
     storage.apply_entry(&delete(7, "s", "c"));
     let digest = storage.digest();
     storage.forget_up_to(4);
-    let places: Vec<Index> = storage.room("lobby").unwrap().places().map(RoomEntry::seq).collect();
+    let places = indexes_in_lobby(&storage);
     assert_eq!(places, [5, 7], "the deletion of 4 is gone with it");
-    assert_eq!(storage.room("lobby").unwrap().forgotten(), 4);
-    assert_eq!((storage.message_storage().deleted(), storage.digest()), (1, digest));
+    assert_eq!(storage.forgotten_in("lobby"), 4);
+    assert_eq!((storage.statistics().deleted, storage.digest()), (1, digest));
     assert!(storage.contains("s", "a"));
     assert_eq!(storage.apply_entry(&chat(8, "s", "a", 5)), Effect::Duplicate, "not said again");
     assert_eq!(storage.apply_entry(&delete(9, "s", "a")), Effect::Refused(Denial::NotFound));
     assert_eq!(storage.apply_entry(&chat(10, "s", "d", 9)), Effect::Stored);
-    assert_eq!(storage.message_storage().last_before(9), 5);
+    assert_eq!(storage.messages.last_before("lobby", 9), Ok(5));
     // The same after saving and loading it.
     let again = ReplicatedStorage::from_snapshot(&*storage.to_snapshot()).unwrap();
     assert_eq!(again.to_snapshot(), storage.to_snapshot());
-    assert_eq!(again.room("lobby").unwrap().forgotten(), 4);
+    assert_eq!(again.forgotten_in("lobby"), 4);
     assert_eq!(again.statistics(), storage.statistics());
     storage.forget_up_to(10);
-    assert_eq!((storage.room("lobby").unwrap().len(), storage.statistics().messages), (0, 0));
+    assert_eq!((indexes_in_lobby(&storage).len(), storage.statistics().messages), (0, 0));
     assert_eq!(storage.rooms().count(), 1, "the room is still there");
 }
 
@@ -179,10 +187,10 @@ fn a_deleted_message_leaves_its_place() {
     }
     let before = storage.statistics();
     assert_eq!(storage.apply_entry(&delete(5, "s", "a")), Effect::Deleted(3));
-    let places: Vec<Index> = storage.room("lobby").unwrap().places().map(RoomEntry::seq).collect();
+    let places = indexes_in_lobby(&storage);
     assert_eq!(places, [3, 4, 5]);
     assert_eq!(storage.messages("lobby").len(), 1);
-    assert_eq!(storage.room("lobby").unwrap().at(3).unwrap().content, Content::Empty);
+    assert_eq!(storage.messages.find("lobby", Key::Index(3)).unwrap()[0].content, Content::Empty);
     let after = storage.statistics();
     assert_eq!((before.messages, after.messages, after.deleted), (2, 1, 1));
     assert_eq!(before.bytes - after.bytes, "text of a".len() as u64);
@@ -348,12 +356,8 @@ fn the_history_since_a_time_starts_there_and_time_does_not_run_backwards() {
         storage.apply_entry(&chat(seq, "s", &format!("m{seq}"), at_ms));
     }
     let since = |ms, after| {
-        let mut found = Vec::new();
-        storage.message_storage().visit_since("lobby", ms, after, |seq, _| {
-            found.push(seq);
-            true
-        });
-        found
+        let earlier = storage.messages.last_before("lobby", ms).unwrap().max(after);
+        indexes_in_lobby(&storage).into_iter().filter(|index| *index > earlier).collect::<Vec<_>>()
     };
     assert_eq!(since(200, 0), [4, 5, 6]);
     assert_eq!(since(201, 0), [6]);

@@ -3,16 +3,18 @@
 //! All servers must switch at the same index, and old logs must replay as before. So a version's rules begin with an entry, such as
 //! `RULES_0_9`. An earlier version knows neither that type nor the snapshots after it. It refuses them, and so cannot diverge.
 //!
-//! | rules | begin | see |
-//! |---|---|---|
-//! | of a new chat | at once, with the newest entry that all founders know; it has the id [`FOUNDING_ID`] | |
-//! | of version 0.9 | in one step: by an operator, by an admin, or at the end of the trial | [`trial`] |
-//! | of versions 0.4 to 0.8 | before the first entry that needs them | `frozen_triggers` |
+//! | rules | begin |
+//! |---|---|
+//! | of a new chat | at once, with the newest entry that all founders know; it has the id [`FOUNDING_ID`] |
+//! | of [`OLDEST_SERVED`], in a chat with earlier ones | as soon as a server of this version leads |
+//! | of a later version | in one step: by an operator, by an admin, or at the end of the [`trial`] |
+//!
+//! Rules before [`OLDEST_SERVED`] only replay old logs: no server is ready under them. So only `chat_state` asks about those versions,
+//! and `tests/structure.rs` checks that. Converting each data folder instead would be unsafe: servers have different uncommitted tails.
 //!
 //! A `RULES_0_9` follows a MIGRATE, and includes all earlier rules. A feature only asks [`Now::has_rules`].
 //! `docs/internals/develop.md` has the recipe for the next version.
 
-mod frozen_triggers;
 pub(crate) mod trial;
 
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
@@ -23,22 +25,14 @@ use crate::domain::content::{Release, Role};
 use crate::domain::refusal_text::sentence;
 use crate::domain::{Kind, Message};
 
-/// The first release that knows UPGRADE.
-pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
-/// The first release that knows MIGRATE.
-pub(crate) const MIGRATE_SINCE: Release = Release(0, 5);
-/// The first release that knows `RULES_0_6`.
-pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
-/// The first release that knows `RULES_0_7`.
-pub(crate) const RULES_0_7_SINCE: Release = Release(0, 7);
-/// The first release that knows `RULES_0_8`.
-pub(crate) const RULES_0_8_SINCE: Release = Release(0, 8);
 /// The message id of the entries with which a new chat gets its rules.
 pub(crate) const FOUNDING_ID: &str = "founding";
 /// The message id of the entry with which the leader ends a trial that has lasted its time.
 pub(crate) const TRIAL_OVER_ID: &str = "trial-over";
 
-/// The rules of this program's own version.
+/// The oldest rules under which a server serves clients.  
+pub(crate) const OLDEST_SERVED: RulesVersion = V0_9;
+/// The newest rules that this program has.
 pub(crate) const NEWEST: RulesVersion = V0_9;
 /// What a chat lacks until the [`NEWEST`] rules are in force, for operators and admins.
 pub(crate) const HELD_BACK: [&str; 6] = [
@@ -104,6 +98,16 @@ impl Now {
     /// Whether the rules of `version`, or later ones, are in force.
     pub(crate) fn has_rules(self, version: RulesVersion) -> bool {
         self.rules >= version
+    }
+
+    /// Whether a server may serve clients under these rules.
+    pub(crate) fn is_served(self) -> bool {
+        self.has_rules(OLDEST_SERVED)
+    }
+
+    /// Whether the history has been converted once, and whether the log has a MIGRATE. The rules of [`OLDEST_SERVED`] follow both.
+    pub(crate) fn is_converted_and_migrated(self) -> (bool, bool) {
+        (self.has_rules(RulesVersion::V0_3), self.has_rules(V0_5))
     }
 
     /// The history has shared blocks, so the rules of version 0.3 are in force.

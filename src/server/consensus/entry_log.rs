@@ -49,7 +49,8 @@ impl EntryLog {
     }
 
     /// Entries up to this index are packed.
-    pub fn released(&self) -> Index {
+    #[cfg(test)]
+    pub(crate) fn released(&self) -> Index {
         self.released
     }
 
@@ -95,7 +96,7 @@ impl EntryLog {
     /// Each line of a journal may be genuine although some come from an older copy, with entries that were never committed. But a term
     /// begins with a NOOP that names the previous term, or with the configuration of `--recover`. And index and term identify an entry
     /// (5.3). So it is enough to check where the term changes. Not detected: such entries at the end of the log.
-    pub fn first_misplaced(&self) -> Option<Index> {
+    pub(crate) fn first_misplaced(&self) -> Option<Index> {
         let follows = |previous: &Term, entry: Entry| match entry.kind() {
             Kind::Noop => entry.content.parse().is_ok_and(|start: TermStart| {
                 start.previous_term.is_none_or(|named| named == *previous)
@@ -144,7 +145,7 @@ impl EntryLog {
     }
 
     /// Removes all entries after `seq`.
-    pub fn cut_after(&mut self, seq: Index) {
+    pub(crate) fn cut_after(&mut self, seq: Index) {
         let seq = seq.max(self.base);
         while self.last() > seq
             && let Some(entry) = self.entries.pop_back()
@@ -229,7 +230,7 @@ impl EntryLog {
 }
 
 /// The approximate size of an entry on the wire, in bytes.
-pub fn size_of_entry(entry: &Message) -> usize {
+pub(crate) fn size_of_entry(entry: &Message) -> usize {
     let texts = [&entry.message_id, &entry.sender_id, &entry.room_id];
     150 + texts.map(String::len).iter().sum::<usize>() + entry.content.text_or_json().len()
 }

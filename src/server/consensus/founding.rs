@@ -32,7 +32,7 @@ use crate::server::step::Step;
 use crate::storage::LogIndex;
 
 mod bootstrap;
-pub mod disks;
+pub(crate) mod disks;
 mod joining;
 
 use disks::Disks;
@@ -42,7 +42,7 @@ const JOIN_AGAIN: Duration = Duration::from_secs(1);
 
 /// The members of the cluster, until there is a log.
 #[derive(Debug)]
-pub struct MembershipManager {
+pub(crate) struct MembershipManager {
     /// This server's id.
     pub node_id: NodeId,
     /// This server's address and disk.
@@ -72,7 +72,12 @@ pub struct MembershipManager {
 impl MembershipManager {
     /// The membership of the server `node_id`, which does not know the other members yet. `founders` is the number of
     /// first voters, at least 1. Without it, [`expect_founders`](Self::expect_founders) must be called later.
-    pub fn new(node_id: NodeId, me: Member, founders: Option<usize>, rng: fastrand::Rng) -> Self {
+    pub(crate) fn new(
+        node_id: NodeId,
+        me: Member,
+        founders: Option<usize>,
+        rng: fastrand::Rng,
+    ) -> Self {
         Self {
             node_id,
             me,
@@ -91,7 +96,7 @@ impl MembershipManager {
     }
 
     /// Sets how many first voters are needed; `None` if that is not known yet.
-    pub fn expect_founders(&mut self, founders: Option<usize>) {
+    pub(crate) fn expect_founders(&mut self, founders: Option<usize>) {
         if self.founders != founders {
             self.founders = founders;
             // The next tick may propose at once.
@@ -100,13 +105,13 @@ impl MembershipManager {
     }
 
     /// This server's address has changed to `address`.
-    pub fn moved(&mut self, address: &Address, cm: &dyn Transport) {
+    pub(crate) fn moved(&mut self, address: &Address, cm: &dyn Transport) {
         self.me.address = address.clone();
         self.bootstrap_join(None, cm);
     }
 
     /// The first members, from the bootstrap or from another server's answer.
-    pub fn members(&self) -> Option<&Members> {
+    pub(crate) fn members(&self) -> Option<&Members> {
         match &self.founding {
             Some(MembersContent::Valid { members }) => Some(members),
             _ => None,
@@ -149,14 +154,14 @@ impl MembershipManager {
     }
 
     /// Stores the address and disk of `id`.
-    pub fn add_peer(&mut self, id: &NodeId, member: Member) {
+    pub(crate) fn add_peer(&mut self, id: &NodeId, member: Member) {
         if *id != self.node_id {
             self.peers.insert(id.clone(), member);
         }
     }
 
     /// Sends JOIN to `to`, or to all connected servers.
-    pub fn bootstrap_join(&self, to: Option<&NodeId>, cm: &dyn Transport) {
+    pub(crate) fn bootstrap_join(&self, to: Option<&NodeId>, cm: &dyn Transport) {
         let cluster_id = self.members().map(|members| members.cluster_id);
         let join = Join { member: self.me.clone(), cluster_id };
         let msg = Message::of(Kind::Join, self.node_id.as_str()).with_content(&join);
@@ -166,7 +171,7 @@ impl MembershipManager {
 
     /// Replays the next record of the journal. All records are counted; only MEMBERS records without an index matter
     /// here.
-    pub fn recover(&mut self, record: &Message) {
+    pub(crate) fn recover(&mut self, record: &Message) {
         self.disks.recover(record);
         if record.kind() != Kind::Members || record.seq.is_some() {
             return;
@@ -191,7 +196,7 @@ impl MembershipManager {
 
     /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, the
     /// notes about disks, the machines, and the lineage.
-    pub fn write_again(&mut self, step: &Step) {
+    pub(crate) fn write_again(&mut self, step: &Step) {
         self.disks.write(step);
         if self.founding.is_some() {
             step.log.append(&self.founding_message());
@@ -205,7 +210,7 @@ impl MembershipManager {
     }
 
     /// A connection to `id` was established.
-    pub fn link_up(&mut self, id: &NodeId, step: &Step) {
+    pub(crate) fn link_up(&mut self, id: &NodeId, step: &Step) {
         self.links.insert(id.clone());
         if !self.is_settled() {
             self.bootstrap_join(Some(id), step.cm);
@@ -213,7 +218,7 @@ impl MembershipManager {
     }
 
     /// Why there is no cluster yet, in a sentence for the operator.
-    pub fn waits_for(&self) -> String {
+    pub(crate) fn waits_for(&self) -> String {
         let Some(founders) = self.founders else {
             return "this server does not know the members of its cluster yet".into();
         };
@@ -228,13 +233,13 @@ impl MembershipManager {
     }
 
     /// Whether the members are known and describe this server correctly.
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.members().is_some_and(|members| members.get(&self.node_id) == Some(&self.me))
     }
 
     /// Repeats JOIN and the proposal while necessary: the members are not known, they describe this server wrongly, or
     /// there is no leader. With a `leader`, JOIN is sent only to it.
-    pub fn tick(&mut self, leader: Option<&NodeId>, step: &Step) {
+    pub(crate) fn tick(&mut self, leader: Option<&NodeId>, step: &Step) {
         // Without a leader, the other servers may not know this one: the entry that made it a learner may have been
         // removed.
         let settled = self.is_settled() && leader.is_some();
@@ -248,7 +253,7 @@ impl MembershipManager {
     }
 
     /// Acts on a proposal that is on disk now: tells its proposer.
-    pub fn settle(&mut self, step: &Step) {
+    pub(crate) fn settle(&mut self, step: &Step) {
         let synced = self.disks.synced;
         if self.unsynced.take_if(|record| *record <= synced).is_none() {
             return;

@@ -23,28 +23,29 @@ use crate::domain::{Entry, Index, Message, NodeId};
 use crate::storage::PackedBytes;
 
 mod entry_log;
-pub mod founding;
+pub(crate) mod founding;
 pub mod raft;
 mod record_index;
 mod replica;
 
-pub use entry_log::{EntryLog, size_of_entry};
-pub use replica::{LogReplica, MemberView};
+pub use entry_log::EntryLog;
+pub(crate) use entry_log::size_of_entry;
+pub(crate) use replica::{LogReplica, MemberView};
 
 /// At most this many entries are applied in one step. After a start there can be millions, and other threads need the
 /// node's lock, too.
-pub const APPLIED_MAX: Index = 512;
+pub(crate) const APPLIED_MAX: Index = 512;
 
 /// Serializes a snapshot. It owns a copy of the state, so it can run outside the node's lock.
 pub type MakeState = Box<dyn FnOnce() -> PackedBytes + Send>;
 
 /// Checks a snapshot that another server sent; the second argument is the index of its last entry. The error says why
 /// the snapshot cannot be installed. Called before anything is replaced. Takes as long as installing the snapshot.
-pub type CheckState = fn(&PackedBytes, Index) -> Result<(), String>;
+pub(crate) type CheckState = fn(&PackedBytes, Index) -> Result<(), String>;
 
 /// The highest index at which a snapshot from another server may end. The other half of the indexes remains for later
 /// entries.
-pub const SNAPSHOT_INDEX_MAX: Index = NUMBER_MAX / 2;
+pub(crate) const SNAPSHOT_INDEX_MAX: Index = NUMBER_MAX / 2;
 
 /// All that the log knows about the meaning of its entries. The layer above provides it.
 #[derive(Clone, Copy, Debug)]

@@ -151,8 +151,9 @@ mod transfer;
 mod view;
 
 pub use bully::LeaderPolicy;
-pub use membership::{ChangeRefused, MembershipChange};
-pub use snapshots::Snapshot;
+pub(crate) use membership::ChangeRefused;
+pub use membership::MembershipChange;
+pub(crate) use snapshots::Snapshot;
 
 use bully::Bully;
 use configuration::Configurations;
@@ -315,7 +316,7 @@ impl RaftNode {
     }
 
     /// The higher of `current_term` and the term of the last entry.
-    pub fn highest_term(&self) -> u64 {
+    pub(crate) fn highest_term(&self) -> u64 {
         self.current_term.max(self.log_end().0)
     }
 
@@ -325,7 +326,7 @@ impl RaftNode {
     }
 
     /// The latest configuration in this log, committed or not.
-    pub fn configuration(&self) -> &Configuration {
+    pub(crate) fn configuration(&self) -> &Configuration {
         self.configurations.latest()
     }
 

@@ -41,7 +41,7 @@ pub struct LogReplica {
 
 /// A member as the log knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MemberView {
+pub(crate) struct MemberView {
     /// Its id.
     pub id: NodeId,
     /// The random name of the data folder that the configuration names.
@@ -355,13 +355,6 @@ impl LogReplica {
         let MembershipManager { node_id: me, disks, .. } = &self.membership;
         let Configuration { voters, learners, .. } = self.node.configuration();
         voters.keys().chain(learners.keys()).find(|id| *id != me && disks.release_of(id) < release)
-    }
-
-    /// The refusal of what needs `release`, while there is a [member before it](Self::member_before). That may just never have been connected.
-    pub(in crate::server) fn why_not_all_run(&self, release: Release) -> Option<String> {
-        let (old, Release(major, minor)) = (self.member_before(release)?, release);
-        let remedy = format!("upgrade {old} first, or wait until this server has reached it");
-        Some(format!("this needs version {major}.{minor} on all servers; {remedy}"))
     }
 
     /// The other voters and learners, each with the release that it last ran, if this server has ever been connected to it.

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use crate::domain::refusal_text::RefusalText;
 use crate::domain::{Kind, Message, NodeId, RefusedRequest, RequestError, VectorClock};
-use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::network::fairness::Bucket;
 use crate::server::core::failure_detector::TimerType;
@@ -76,8 +75,6 @@ pub(crate) struct Conn {
     pub(crate) work: Bucket,
     /// The user as whom its client has logged in.
     pub(crate) login: Option<Arc<str>>,
-    /// Its gateway, if the client uses the first protocol or an old name.
-    pub(crate) first: Option<Arc<FirstClient>>,
 }
 
 /// A request that cannot be handled yet. Its connection is not read.
@@ -152,7 +149,6 @@ impl Core {
             waiting: None,
             work: Bucket::default(),
             login: None,
-            first: None,
         };
         self.conns.insert(id, conn);
         self.agenda.unsettled.insert(id);
@@ -177,11 +173,6 @@ impl Core {
         if !std::mem::replace(&mut known.is_operator, true) {
             step.cm.bind_client(conn, session);
         }
-    }
-
-    /// The gateway of `conn`, if its client uses the first protocol.
-    pub(crate) fn first_client(&self, conn: ConnId) -> Option<&FirstClient> {
-        self.conns.get(&conn)?.first.as_deref().filter(|gateway| gateway.is_first())
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error. `why_late` is the text for a wait that takes too long.

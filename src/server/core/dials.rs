@@ -30,7 +30,7 @@ const ADDRESSES_MAX: usize = 512;
 
 /// The addresses to dial, and when.
 #[derive(Debug, Default)]
-pub struct Dials {
+pub(crate) struct Dials {
     wanted: BTreeMap<String, Dial>,
     /// Addresses from `--peers`. They are retried for ever, except while they rest.
     seeds: BTreeSet<String>,
@@ -68,7 +68,7 @@ enum WantedBy {
 
 impl Dials {
     /// Dials `seeds` from `now` on, and never `own`.
-    pub fn new(seeds: &[String], own: &str, now: Instant) -> Self {
+    pub(crate) fn new(seeds: &[String], own: &str, now: Instant) -> Self {
         let mut dials = Self { seeds: seeds.iter().cloned().collect(), ..Self::default() };
         dials.own.insert(own.into());
         for seed in seeds {
@@ -78,17 +78,17 @@ impl Dials {
     }
 
     /// How long `me` waits before it dials `other`. The lower id dials first.
-    pub fn stagger(me: &NodeId, other: &NodeId) -> Duration {
+    pub(crate) fn stagger(me: &NodeId, other: &NodeId) -> Duration {
         if me < other { Duration::ZERO } else { DIAL_STAGGER }
     }
 
     /// Dials `address` until it is connected.
-    pub fn want(&mut self, address: &str, now: Instant) {
+    pub(crate) fn want(&mut self, address: &str, now: Instant) {
         self.want_after(address, Duration::ZERO, now);
     }
 
     /// Dials `address` soon, although earlier dials may have failed: a connection with that server has just ended.
-    pub fn want_again(&mut self, address: &str, now: Instant) {
+    pub(crate) fn want_again(&mut self, address: &str, now: Instant) {
         self.want(address, now);
         if let Some(dial) = self.wanted.get_mut(address).filter(|dial| dial.at > now + DIAL_PAUSE) {
             (dial.at, dial.backoff) = (now + DIAL_PAUSE, REDIAL);
@@ -96,7 +96,7 @@ impl Dials {
     }
 
     /// Like [`want`](Self::want), but starts after `pause`.
-    pub fn want_after(&mut self, address: &str, pause: Duration, now: Instant) {
+    pub(crate) fn want_after(&mut self, address: &str, pause: Duration, now: Instant) {
         if !self.own.contains(address) && !self.wanted.contains_key(address) {
             self.make_room();
             let dial = Dial {
@@ -124,7 +124,7 @@ impl Dials {
 
     /// Dials `address`, which a datagram named, for a few seconds, starting after `pause`. Ignored if too many such
     /// addresses are being dialled.
-    pub fn meet(&mut self, address: &str, pause: Duration, now: Instant) {
+    pub(crate) fn meet(&mut self, address: &str, pause: Duration, now: Instant) {
         let strangers = self.wanted.values().filter(|it| it.wanted_by == WantedBy::Stranger);
         if self.wanted.contains_key(address) || strangers.count() >= STRANGERS_MAX {
             return;
@@ -136,7 +136,7 @@ impl Dials {
     }
 
     /// Dials `address`, which a user typed, for a minute.
-    pub fn try_out(&mut self, address: &str, now: Instant) {
+    pub(crate) fn try_out(&mut self, address: &str, now: Instant) {
         self.want(address, now);
         if let Some(dial) = self.wanted.get_mut(address)
             && (!self.known.contains_key(address) || self.resting.contains(address))
@@ -146,7 +146,7 @@ impl Dials {
     }
 
     /// Whether an operator named `address`, in `--peers` or later.
-    pub fn is_named(&self, address: &str) -> bool {
+    pub(crate) fn is_named(&self, address: &str) -> bool {
         let dial = self.wanted.get(address);
         self.seeds.contains(address)
             || dial.is_some_and(|dial| dial.wanted_by == WantedBy::Operator)
@@ -159,13 +159,13 @@ impl Dials {
     }
 
     /// Whether `--peers` may contain another server.
-    pub fn has_peers(&self) -> bool {
+    pub(crate) fn has_peers(&self) -> bool {
         self.seeds.iter().any(|seed| !self.own.contains(seed))
     }
 
     /// From time to time dials the addresses again that should lead to a `missing` server, but led to this one or to a `connected`
     /// one. A name server or a route may have been wrong for a moment. The addresses that these servers have `advertised` are right.
-    pub fn doubt<'a>(
+    pub(crate) fn doubt<'a>(
         &mut self,
         missing: &[Address],
         advertised: impl Iterator<Item = &'a str>,
@@ -194,7 +194,7 @@ impl Dials {
     }
 
     /// The addresses to dial now. Skips those that led to a server in `connected`.
-    pub fn due(&mut self, now: Instant, connected: &[&NodeId]) -> Vec<String> {
+    pub(crate) fn due(&mut self, now: Instant, connected: &[&NodeId]) -> Vec<String> {
         let Self { wanted, known, own, seeds, resting, .. } = self;
         let is_reached =
             |address: &String| known.get(address).is_some_and(|id| connected.contains(&id));
@@ -226,7 +226,7 @@ impl Dials {
     }
 
     /// Records that a dial of `address` failed, or that its connection ended. It is retried after a pause.
-    pub fn failed(&mut self, address: &str, now: Instant) {
+    pub(crate) fn failed(&mut self, address: &str, now: Instant) {
         if let Some(dial) = self.wanted.get_mut(address) {
             dial.under_way = false;
             dial.at = now + dial.backoff.fail();
@@ -234,7 +234,7 @@ impl Dials {
     }
 
     /// Records that `id` answered at `address`, directly or through a relay.
-    pub fn reached(&mut self, address: &str, id: &NodeId, is_direct: bool) {
+    pub(crate) fn reached(&mut self, address: &str, id: &NodeId, is_direct: bool) {
         if is_direct {
             self.detours.remove(address);
         } else if self.seeds.contains(address) {
@@ -256,7 +256,7 @@ impl Dials {
     }
 
     /// Whether every seed has answered at least once. False if there are none.
-    pub fn all_reached(&self) -> bool {
+    pub(crate) fn all_reached(&self) -> bool {
         let is_reached = |seed| self.known.contains_key(seed) || self.own.contains(seed);
         !self.seeds.is_empty() && self.seeds.iter().all(is_reached)
     }
@@ -268,7 +268,7 @@ impl Dials {
     ///
     /// There is one exception: if this server's own address is not in the list, one address that leads back here may be
     /// its own. If a stranger caused that, all servers but one found the cluster, and that one cannot found another.
-    pub fn founders(&self) -> usize {
+    pub(crate) fn founders(&self) -> usize {
         let (mut direct, mut apart, mut back) = (BTreeSet::new(), 0, 0);
         for seed in self.seeds.difference(&self.own) {
             match (self.known.get(seed), self.detours.contains(seed)) {
@@ -285,27 +285,27 @@ impl Dials {
     }
 
     /// Stops dialling `address`, unless it is a seed.
-    pub fn forget(&mut self, address: &str) {
+    pub(crate) fn forget(&mut self, address: &str) {
         if !self.seeds.contains(address) {
             self.wanted.remove(address);
         }
     }
 
     /// Notes that `address` leads back to this server through a relay. True if this is news about one of `--peers`.
-    pub fn leads_back(&mut self, address: &str) -> bool {
+    pub(crate) fn leads_back(&mut self, address: &str) -> bool {
         self.known.remove(address);
         self.seeds.contains(address) && self.detours.insert(address.into())
     }
 
     /// Records that `address` is this server's own.
-    pub fn is_own(&mut self, address: &str) {
+    pub(crate) fn is_own(&mut self, address: &str) {
         if self.own.len() < ADDRESSES_MAX {
             self.own.insert(address.into());
         }
     }
 
     /// Notes that this server moved from `from`, which another one may use now, to `to`.
-    pub fn moved(&mut self, from: &str, to: &str) {
+    pub(crate) fn moved(&mut self, from: &str, to: &str) {
         self.own.remove(from);
         self.is_own(to);
     }

@@ -1,5 +1,4 @@
-//! The settings that a running server follows now, besides those in its [`NodeConfig`](crate::server::settings::NodeConfig), which is
-//! released and cannot grow.
+//! The settings that a running server follows now, besides those in its [`NodeConfig`](crate::server::settings::NodeConfig).
 //!
 //! The values come from the machine's flags at the start. In the designs with a replicated log, the chat's own settings then replace them.
 

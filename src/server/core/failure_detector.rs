@@ -30,9 +30,7 @@ use crate::domain::fast_map::FastHash;
 use crate::domain::{Kind, Message, NodeId, Term};
 use crate::network::Transport;
 use crate::server::planted;
-
-#[doc(hidden)]
-pub use crate::compat::paths::failure_detector::*;
+use crate::server::settings::DetectorTiming;
 
 /// Servers that are not near get only every fourth heartbeat, and four times the timeout.
 const FAR: u32 = 4;
@@ -48,7 +46,7 @@ pub enum TimerType {
 
 /// What this server reports about itself in its heartbeats. Other parts of the server set these fields.
 #[derive(Clone, Debug, Default)]
-pub struct OwnStatus {
+pub(crate) struct OwnStatus {
     /// See [`Hello::synced`](crate::domain::content::Hello::synced).
     pub synced: Option<u64>,
     /// See [`Heartbeat::kept`].
@@ -233,7 +231,7 @@ impl FailureDetector {
     }
 
     /// [`reset_timer`](Self::reset_timer) for a server. Returns `Recovered` if it was suspect or dead.
-    pub fn heard_server(&mut self, id: &NodeId, now: Instant) -> Option<DetectorEvent> {
+    pub(crate) fn heard_server(&mut self, id: &NodeId, now: Instant) -> Option<DetectorEvent> {
         self.watch(id, now);
         let timer = self.server_timers.get_mut(id)?;
         timer.since = now;
@@ -243,7 +241,7 @@ impl FailureDetector {
     }
 
     /// [`reset_timer`](Self::reset_timer) for a client.
-    pub fn heard_client(&mut self, session: &str, now: Instant) {
+    pub(crate) fn heard_client(&mut self, session: &str, now: Instant) {
         let mut timer = ClientTimer { since: now, asked: false, doubted: None, due: now };
         let deadline = timer.deadline(&self.timing);
         match self.client_timers.get_mut(session) {
@@ -272,7 +270,7 @@ impl FailureDetector {
 
     /// Requires a sign of life from the client of `session` until `deadline`. False if it already has such a deadline,
     /// or is not watched.
-    pub fn doubt_client(&mut self, session: &str, deadline: Instant) -> bool {
+    pub(crate) fn doubt_client(&mut self, session: &str, deadline: Instant) -> bool {
         let timer = self.client_timers.get(session).filter(|timer| timer.doubted.is_none());
         let Some(timer) = timer else { return false };
         let doubted =
@@ -368,7 +366,7 @@ impl FailureDetector {
     }
 
     /// How long ago a server was last heard. `None` if it never was.
-    pub fn last_heartbeat(&self, id: &NodeId, now: Instant) -> Option<Duration> {
+    pub(crate) fn last_heartbeat(&self, id: &NodeId, now: Instant) -> Option<Duration> {
         let heard = self.server_timers.get(id)?.heard?;
         Some(now.saturating_duration_since(heard))
     }

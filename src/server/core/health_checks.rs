@@ -32,8 +32,9 @@ pub struct HealthTiming {
 }
 
 impl HealthTiming {
-    /// The default. A connection to the other side of the earth takes 300 ms.
-    pub const FAST: Self = Self {
+    /// The default of the settings. A connection to the other side of the earth takes 300 ms.
+    #[cfg(test)]
+    pub(crate) const FAST: Self = Self {
         health_check_interval: Duration::from_secs(1),
         health_check_timeout: Duration::from_millis(500),
     };
@@ -65,7 +66,7 @@ impl Failover {
 
     /// Sets the other servers and their addresses, `host:port`. A server that is new or has moved counts as healthy
     /// until a check fails.
-    pub fn update_cluster_nodes(&mut self, nodes: BTreeMap<NodeId, String>) {
+    pub(crate) fn update_cluster_nodes(&mut self, nodes: BTreeMap<NodeId, String>) {
         let is_new = |node: &(&NodeId, &String)| self.cluster_nodes.get(node.0) != Some(node.1);
         self.healthy_nodes.extend(nodes.iter().filter(is_new).map(|(id, _)| id.clone()));
         self.healthy_nodes.retain(|id| nodes.contains_key(id));

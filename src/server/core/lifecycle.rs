@@ -94,7 +94,7 @@ impl Core {
     }
 
     /// Whether it must stop because its log differs from the cluster's. It may be started again without that log.
-    pub fn has_diverged(&self) -> bool {
+    pub(crate) fn has_diverged(&self) -> bool {
         matches!(self.lifecycle.stop, Some((Stop::Diverged, _)))
     }
 

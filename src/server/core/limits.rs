@@ -20,8 +20,6 @@ mod rooms_made;
 mod work;
 mod written;
 
-#[doc(hidden)]
-pub use crate::compat::paths::limits::*;
 pub(crate) use work::*;
 pub(crate) use written::Writer;
 

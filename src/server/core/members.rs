@@ -17,13 +17,11 @@ impl Core {
     }
 
     /// Removes the copy of `room_id`.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn remove_room(&mut self, room_id: &str) {
         self.managed_rooms.swap_remove(room_id);
     }
 
     /// From now on the client of `session` gets the frames of `room_id`.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn subscribe(&mut self, session: &str, room_id: &str) {
         if self.clients.contains_key(session) {
             self.create_room(room_id).add_client(session);
@@ -36,7 +34,6 @@ impl Core {
     }
 
     /// Ends all subscriptions of `room_id`, and returns their sessions.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn unsubscribe_all(&mut self, room_id: &str) -> Vec<String> {
         let room = self.managed_rooms.get_mut(room_id);
         room.map_or_default(|room| std::mem::take(&mut room.client_ids))

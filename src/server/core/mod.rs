@@ -43,7 +43,7 @@ pub(crate) mod discovery;
 mod effective_settings;
 pub mod failure_detector;
 pub(crate) mod founding;
-pub mod health_checks;
+pub(crate) mod health_checks;
 pub(crate) mod heartbeat_stats;
 pub(crate) mod jobs;
 mod key_faults;
@@ -63,7 +63,7 @@ pub(crate) mod status;
 mod succession;
 pub mod time_sync;
 pub(crate) mod users;
-pub mod watchers;
+pub(crate) mod watchers;
 
 pub(crate) use request::{Blocked, ChatRequest, Handled, PeerMessage, Request, not_ready};
 
@@ -158,7 +158,7 @@ impl Core {
     }
 
     /// Whether `conn` is the connection of another server.
-    pub fn is_peer(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_peer(&self, conn: ConnId) -> bool {
         self.conns.get(&conn).is_some_and(|conn| matches!(conn.role, Role::Peer(_)))
     }
 

@@ -71,7 +71,7 @@ impl ServerInfo {
     }
 
     /// A server whose address is known, but that never connected.
-    pub fn heard_of(address: &Address) -> Self {
+    pub(crate) fn heard_of(address: &Address) -> Self {
         Self {
             address: address.clone(),
             incarnation: None,

@@ -1,6 +1,5 @@
 //! What the core does for other sites of the chat: their links are neither clients nor servers of this cluster, and their people are
 //! online without a session.
-#![cfg_attr(not(feature = "sites"), allow(dead_code))]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

@@ -19,6 +19,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use crate::domain::content::Release;
 use crate::domain::content::{Coordinator, ErrorContent, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
 use crate::domain::message::kind::Forwarded;
@@ -81,13 +82,17 @@ impl Core {
         Message::of(Kind::Hello, self.server_id.as_str()).with_content(&hello)
     }
 
-    /// Refuses a server of another cluster name, design or election.
+    /// Refuses a server that is too old, or of another cluster name, design or election.
     pub(crate) fn check_cluster(&self, hello: &Hello) -> Result<(), RequestError> {
         let Hello { cluster, design, election, id, .. } = hello;
         let (my_cluster, my_design) = (&self.config.cluster, self.config.design.name());
         let me = &self.server_id;
         let my_election = self.config.election.to_string();
-        let reason = if cluster != my_cluster {
+        let reason = if Release::of(&hello.version) < Release::OLDEST_PEER {
+            format!(
+                "{id} runs a version before 0.9; stop all servers, and start them all with the version of {me}"
+            )
+        } else if cluster != my_cluster {
             format!("{id} belongs to the cluster \"{cluster}\", {me} to \"{my_cluster}\"")
         } else if design != my_design {
             format!("{id} runs the design {design:?}, {me} runs {my_design:?}")

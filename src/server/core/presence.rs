@@ -25,10 +25,10 @@ use crate::server::core::watchers::Watchers;
 
 mod session_info;
 
-pub use session_info::SessionInfo;
+pub(crate) use session_info::SessionInfo;
 
 /// How long a lost session may take to reconnect before others are notified that it left.
-pub const GRACE: Duration = Duration::from_secs(4);
+pub(crate) const GRACE: Duration = Duration::from_secs(4);
 
 /// The most sessions of one account, on all servers together: each gets a copy of what is said. The same on all servers, so it is no setting.
 pub(crate) const SESSIONS_MAX: usize = 50;
@@ -69,7 +69,6 @@ impl Presence {
     }
 
     /// A copy of all sessions, in no order.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn freeze(&self) -> Vec<Arc<SessionInfo>> {
         self.sessions.values().cloned().collect()
     }
@@ -80,7 +79,6 @@ impl Presence {
     }
 
     /// Up to `most` sessions from the place `*next` on, which then moves behind them, or back to the beginning.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn next_turn(
         &self,
         next: &mut usize,
@@ -101,7 +99,7 @@ impl Presence {
     }
 
     /// The sessions of `user` on all servers.
-    pub fn sessions_of(&self, user: &str) -> &[String] {
+    pub(crate) fn sessions_of(&self, user: &str) -> &[String] {
         self.names.get(user).map_or(&[], Vec::as_slice)
     }
 
@@ -118,7 +116,7 @@ impl Presence {
 
     /// The other session that has the name `user` for itself, preferably a connected one. During the
     /// [grace time](GRACE) a lost session keeps its name. Otherwise anyone could take the name in that moment.
-    pub fn holder_of_name(
+    pub(crate) fn holder_of_name(
         &self,
         user: &str,
         except: &str,
@@ -135,7 +133,7 @@ impl Presence {
 
     /// The epoch of the next connection of `session`: higher than the last one, but within the range of numbers that other servers accept.
     /// `connection` is the client's own count.
-    pub fn next_epoch(&self, session: &str, connection: Option<u64>) -> u64 {
+    pub(crate) fn next_epoch(&self, session: &str, connection: Option<u64>) -> u64 {
         let last = self.get(session).map_or(0, |info| info.epoch);
         let counted = connection.unwrap_or(0).min(CONNECTION_MAX);
         (last + 1).max(counted).min(NUMBER_MAX)
@@ -177,40 +175,40 @@ impl Presence {
     }
 
     /// Records how the user of `session` wants to be shown.
-    pub fn set_profile(&mut self, session: &str, profile: Option<Arc<Profile>>) {
+    pub(crate) fn set_profile(&mut self, session: &str, profile: Option<Arc<Profile>>) {
         if let Some(info) = self.get_mut(session) {
             info.profile = profile;
         }
     }
 
     /// Records the incarnation of the server of `session`, and the number of its last change.
-    pub fn set_server(&mut self, session: &str, server: Option<Incarnation>, change: u64) {
+    pub(crate) fn set_server(&mut self, session: &str, server: Option<Incarnation>, change: u64) {
         if let Some(info) = self.get_mut(session) {
             (info.server, info.change) = (server, change);
         }
     }
 
     /// Whether `change` is a later change of `session` than all before.
-    pub fn take_change(&mut self, session: &str, change: u64) -> bool {
+    pub(crate) fn take_change(&mut self, session: &str, change: u64) -> bool {
         let known = self.get_mut(session).filter(|info| info.change < change);
         known.map(|info| info.change = change).is_some()
     }
 
     /// Records why `session` leaves a room or the chat.
-    pub fn set_reason(&mut self, session: &str, reason: String) {
+    pub(crate) fn set_reason(&mut self, session: &str, reason: String) {
         if let Some(info) = self.get_mut(session) {
             info.reason = reason;
         }
     }
 
     /// The users after the name `after` that have a session.
-    pub fn users_after(&self, after: &str) -> impl Iterator<Item = String> {
+    pub(crate) fn users_after(&self, after: &str) -> impl Iterator<Item = String> {
         let names = (Bound::Excluded(after), Bound::Unbounded);
         self.names.range::<str, _>(names).map(|(name, _)| name.clone())
     }
 
     /// The number of users that have a session.
-    pub fn count_users(&self) -> usize {
+    pub(crate) fn count_users(&self) -> usize {
         self.names.len()
     }
 
@@ -233,7 +231,7 @@ impl Presence {
     }
 
     /// Records whether `session` has logged in to an account.
-    pub fn set_logged_in(&mut self, session: &str, logged_in: bool) {
+    pub(crate) fn set_logged_in(&mut self, session: &str, logged_in: bool) {
         if let Some(info) = self.get_mut(session) {
             info.logged_in = logged_in;
         }
@@ -254,7 +252,7 @@ impl Presence {
     }
 
     /// Whether `user` is in `room_id` with a session besides `except`.
-    pub fn has_other_session(&self, user: &str, room_id: &str, except: &str) -> bool {
+    pub(crate) fn has_other_session(&self, user: &str, room_id: &str, except: &str) -> bool {
         self.sessions_of(user)
             .iter()
             .any(|session| session != except && self.is_in(session, room_id))
@@ -306,7 +304,7 @@ impl Presence {
     }
 
     /// Marks `session` as away since `now`, unless it is already. It stays so if its server was only thought to be lost.
-    pub fn set_away(&mut self, session: &str, now: Instant) {
+    pub(crate) fn set_away(&mut self, session: &str, now: Instant) {
         if let Some(info) = self.get_mut(session) {
             if info.away_since.is_none() || info.has_lost_server {
                 (info.away_since, info.has_lost_server) = (Some(now), false);
@@ -316,7 +314,7 @@ impl Presence {
     }
 
     /// Marks `session` as away since `now`, because its server is lost.
-    pub fn set_lost(&mut self, session: &str, now: Instant) {
+    pub(crate) fn set_lost(&mut self, session: &str, now: Instant) {
         self.set_away(session, now);
         if let Some(info) = self.get_mut(session) {
             info.has_lost_server = true;
@@ -324,12 +322,17 @@ impl Presence {
     }
 
     /// Marks all sessions on the lost server `node` as away since `now`.
-    pub fn set_node_away(&mut self, node: &NodeId, now: Instant) {
+    pub(crate) fn set_node_away(&mut self, node: &NodeId, now: Instant) {
         self.follow_server(node, None, now);
     }
 
     /// Marks the sessions on `node` as present if they connected to its incarnation that is `running` now, and all others as away since `now`.
-    pub fn follow_server(&mut self, node: &NodeId, running: Option<&Incarnation>, now: Instant) {
+    pub(crate) fn follow_server(
+        &mut self,
+        node: &NodeId,
+        running: Option<&Incarnation>,
+        now: Instant,
+    ) {
         for (session, info) in self.sessions.iter_mut().filter(|(_, info)| info.node == *node) {
             let info = Arc::make_mut(info);
             let is_running = running.is_some() && info.server.as_ref() == running;
@@ -344,7 +347,7 @@ impl Presence {
     }
 
     /// The sessions that have been away for too long.
-    pub fn expired(&self, now: Instant) -> Vec<String> {
+    pub(crate) fn expired(&self, now: Instant) -> Vec<String> {
         let away = self.away.iter().filter_map(|session| self.sessions.get_key_value(session));
         let server_grace = self.server_grace.unwrap_or(GRACE);
         let grace = |info: &SessionInfo| if info.has_lost_server { server_grace } else { GRACE };
@@ -359,28 +362,28 @@ impl Presence {
     }
 
     /// The sessions that are connected to `node`.
-    pub fn connected_to(&self, node: &NodeId) -> Vec<String> {
+    pub(crate) fn connected_to(&self, node: &NodeId) -> Vec<String> {
         let there = |info: &SessionInfo| info.node == *node && info.away_since.is_none();
         let sessions = self.sessions.iter().filter(|(_, info)| there(info));
         sessions.map(|(session, _)| session.clone()).collect()
     }
 
     /// The sessions of `node`, in the form that is sent to other servers.
-    pub fn of_node(&self, node: &NodeId) -> BTreeMap<String, SessionPresence> {
+    pub(crate) fn of_node(&self, node: &NodeId) -> BTreeMap<String, SessionPresence> {
         let here = self.sessions.iter().filter(|(_, info)| info.node == *node);
         let connected = here.filter(|(_, info)| info.away_since.is_none());
         connected.map(|(session, info)| (session.clone(), info.told())).collect()
     }
 
     /// The sessions in `room_id`, on all servers.
-    pub fn sessions_in(&self, room_id: &str) -> impl Iterator<Item = (&str, &SessionInfo)> {
+    pub(crate) fn sessions_in(&self, room_id: &str) -> impl Iterator<Item = (&str, &SessionInfo)> {
         let sessions = self.rooms.get(room_id).into_iter().flatten();
         sessions.filter_map(|session| self.get(session).map(|info| (&**session, info)))
     }
 
     /// The users of the first `sessions_max` sessions in `room_id` after the session `after`, sorted. A user counts with the
     /// first of several sessions. If there are more sessions, also returns the last of these.
-    pub fn users_in(
+    pub(crate) fn users_in(
         &self,
         room_id: &str,
         after: &str,
@@ -400,27 +403,30 @@ impl Presence {
     }
 
     /// The number of users in `room_id`.
-    pub fn count_in(&self, room_id: &str) -> usize {
+    pub(crate) fn count_in(&self, room_id: &str) -> usize {
         self.count_sessions_in(room_id) - self.repeated.get(room_id).copied().unwrap_or_default()
     }
 
     /// The number of sessions in `room_id`. Each is sent what is said there.
-    pub fn count_sessions_in(&self, room_id: &str) -> usize {
+    pub(crate) fn count_sessions_in(&self, room_id: &str) -> usize {
         self.rooms.get(room_id).map_or(0, BTreeSet::len)
     }
 
     /// Whether `session` would be one too many for `user`.
-    pub fn is_one_too_many(&self, session: &str, user: &str) -> bool {
+    pub(crate) fn is_one_too_many(&self, session: &str, user: &str) -> bool {
         self.get(session).is_none() && self.sessions_of(user).len() >= SESSIONS_MAX
     }
 
     /// The rooms with at least one session whose names are in the range `names`, sorted.
-    pub fn rooms_in(&self, names: (Bound<&str>, Bound<&str>)) -> impl Iterator<Item = &String> {
+    pub(crate) fn rooms_in(
+        &self,
+        names: (Bound<&str>, Bound<&str>),
+    ) -> impl Iterator<Item = &String> {
         self.rooms.range::<str, _>(names).map(|(name, _)| name)
     }
 
     /// The servers that have a member of `room_id` connected.
-    pub fn nodes_in(&self, room_id: &str) -> BTreeSet<NodeId> {
+    pub(crate) fn nodes_in(&self, room_id: &str) -> BTreeSet<NodeId> {
         let present = self.sessions_in(room_id).filter(|(_, info)| info.away_since.is_none());
         let mut nodes = BTreeSet::new();
         for (_, info) in present {

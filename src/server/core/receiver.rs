@@ -1,7 +1,6 @@
 //! All that delivery must know about a client's connection: which notices it wants, and which frames it is waiting for.
 //!
 //! Most receivers of a message do not have its room on the screen. One write for each of them would cost more than all other work.
-#![cfg_attr(not(feature = "replicated-log"), allow(dead_code))]
 
 use serde::Deserialize;
 

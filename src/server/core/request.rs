@@ -81,7 +81,7 @@ pub(crate) enum Blocked {
     Refuse(RefusedRequest),
     /// It is refused, with a reason that the error cannot hold.
     RefuseBecause(RequestError, String),
-    /// It is refused like the error, but with this code and reason: the released errors cannot grow.
+    /// It is refused like the error, but with this code and reason.
     RefuseAs(RequestError, &'static [&'static str; 2]),
 }
 

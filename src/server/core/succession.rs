@@ -17,17 +17,14 @@ use std::time::Instant;
 
 use serde::Serialize;
 
+use crate::domain::content::Hello;
 use crate::domain::content::ancestry::{Introduced, Introduction, Lineage, Successor};
-use crate::domain::content::{Hello, Release};
 use crate::domain::{Address, Cause, ClusterId, Kind, Message, RefusedRequest, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
-/// The first release that reads an introduction.
-const INTRODUCED_SINCE: Release = Release(0, 8);
-
-/// The released HELLO, and its addition.
+/// HELLO, and its addition.
 #[derive(Serialize)]
 pub(super) struct FullHello {
     #[serde(flatten)]
@@ -73,10 +70,10 @@ impl Core {
         Introduced { introduction }
     }
 
-    /// Tells the server on `conn`, which runs `version`, this chat's lineage.
-    pub(crate) fn introduce_chat(&self, conn: ConnId, version: &str, step: &Step) {
+    /// Tells the server on `conn`  this chat's lineage.
+    pub(crate) fn introduce_chat(&self, conn: ConnId, step: &Step) {
         let introduced = self.introduced(step.wall_ms);
-        if introduced.introduction.is_some() && Release::of(version) >= INTRODUCED_SINCE {
+        if introduced.introduction.is_some() {
             let msg = Message::of(Kind::Members, self.server_id.as_str());
             step.cm.send_to_conn(conn, &msg.with_content(&introduced).to_frame());
         }
@@ -168,7 +165,7 @@ impl Core {
             return;
         }
         for server in self.servers.values() {
-            server.conn.inspect(|conn| self.introduce_chat(*conn, &server.version, step));
+            server.conn.inspect(|conn| self.introduce_chat(*conn, step));
         }
         match (was_stopped, self.refusal_for_successor("")) {
             (false, Some(refusal)) => {

@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 use crate::domain::content::TimeState;
 
 /// How long the last answer remains valid when no server answers any more.
-pub const HOLDOVER: Duration = Duration::from_secs(3600);
+pub(crate) const HOLDOVER: Duration = Duration::from_secs(3600);
 
 /// The answer of a time server.
 #[derive(Clone, Debug)]
@@ -53,7 +53,7 @@ pub struct TimeSync {
 
 impl TimeSync {
     /// The time of messages when the system clock shows `system_wall_ms`. Both are in milliseconds since 1970.
-    pub fn wall_ms(&mut self, now: Instant, system_wall_ms: u64) -> u64 {
+    pub(crate) fn wall_ms(&mut self, now: Instant, system_wall_ms: u64) -> u64 {
         let is_old = |last: &mut TimeAnswer| now.saturating_duration_since(last.at) >= HOLDOVER;
         if self.chosen.take_if(is_old).is_some() {
             log::warn!("no time server answers any more, using the system clock");

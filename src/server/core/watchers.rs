@@ -42,7 +42,6 @@ impl Watchers {
     }
 
     /// The names that `session` watches.
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn watched_by(&self, session: &str) -> Option<&BTreeSet<String>> {
         self.by_session.get(session)
     }
@@ -53,21 +52,21 @@ impl Watchers {
     }
 
     /// The first session of `user` came.
-    pub fn came(&mut self, user: &str) {
+    pub(crate) fn came(&mut self, user: &str) {
         if self.by_name.contains_key(user) {
             self.news.insert(user.into());
         }
     }
 
     /// The last session of `user` went.
-    pub fn went(&mut self, user: UserStatus) {
+    pub(crate) fn went(&mut self, user: UserStatus) {
         self.came(&user.name);
         self.former.truncate(FORMER_MAX - 1);
         self.former.push_front(user);
     }
 
     /// Takes the next name that came or went, with the sessions that watch it.
-    pub fn take_news(&mut self) -> Option<(String, Vec<String>)> {
+    pub(crate) fn take_news(&mut self) -> Option<(String, Vec<String>)> {
         let name = self.news.pop_first()?;
         let sessions = self.by_name.get(&name).into_iter().flatten().cloned().collect();
         Some((name, sessions))

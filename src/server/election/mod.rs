@@ -95,7 +95,7 @@ pub enum ElectionKind {
 
 impl ElectionKind {
     /// The election of the server `node` in this `incarnation`, which can be dialled at `address` (`host:port`).
-    pub fn make(
+    pub(crate) fn make(
         self,
         node: NodeId,
         incarnation: Incarnation,

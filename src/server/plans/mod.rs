@@ -1,7 +1,7 @@
 //! Computes what an operator's command would delete, displace or leave unprotected.
 //!
 //! A plan needs facts from the other servers, from other sites, and from the chat that was restored. It gets all of them with an
-//! operator's requests, also those of its own server. So it holds no lock, other sites may run an earlier version, and the command can run
+//! operator's requests, also those of its own server. So it holds no lock,   and the command can run
 //! the same code for servers that make no plans.
 //!
 //! Promise: a plan changes nothing in the chat.
@@ -11,17 +11,12 @@ use crate::domain::ClusterId;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::plan::{Intent, Plan};
 use crate::error::StartError;
-#[cfg(feature = "sites")]
 use crate::server::chat_state::sites::directory::Class;
 
-#[cfg(feature = "sites")]
 pub(crate) mod neighbour;
 mod removals;
-#[cfg(feature = "sites")]
 pub(crate) mod resuming;
-#[cfg(feature = "sites")]
 pub(crate) mod sites;
-#[cfg(feature = "replicated-log")]
 pub(crate) mod take_over;
 
 /// The plan of `intent` in the cluster of `servers`.
@@ -33,31 +28,19 @@ pub(crate) fn make(intent: &Intent, servers: &Servers) -> Result<Plan, StartErro
         Intent::RemoveServer { id } => Ok(removals::of_server(id, servers)),
         Intent::EraseAccount { name } => Ok(removals::of_account(name, servers)),
         Intent::StopCertificates => removals::of_certificates(servers),
-        #[cfg(feature = "replicated-log")]
         Intent::TakeOver { from } => take_over::plan(*from, servers),
-        #[cfg(feature = "sites")]
         Intent::MoveRooms { names, to } => sites::of_move(Class::Room, names, to, servers),
-        #[cfg(feature = "sites")]
         Intent::MoveAccounts { names, to } => sites::of_move(Class::Person, names, to, servers),
-        #[cfg(feature = "sites")]
         Intent::RemoveSite { name, lost: false } => sites::of_removal(name, servers),
-        #[cfg(feature = "sites")]
         Intent::RemoveSite { name, lost: true } => sites::of_lost_site(name, servers),
-        #[cfg(feature = "sites")]
         Intent::ResumeSite { to } => resuming::plan(to, servers),
     }
 }
 
 /// The refusal of `intent`, if it would displace a cluster that still runs.
-#[cfg_attr(
-    not(feature = "replicated-log"),
-    allow(clippy::unnecessary_wraps, clippy::match_single_binding)
-)]
 pub(crate) fn veto(intent: &Intent, servers: &Servers) -> Result<Option<String>, StartError> {
     let evidence: Option<String> = match intent {
-        #[cfg(feature = "replicated-log")]
         Intent::TakeOver { from } => take_over::sign_of_life(*from, servers)?,
-        #[cfg(feature = "sites")]
         Intent::ResumeSite { to } => resuming::sign_of_life(to, servers)?,
         _ => None,
     };
@@ -86,7 +69,6 @@ fn own_cluster(servers: &Servers) -> Result<(Servers, Vec<ClusterStatus>), Start
 }
 
 /// A sentence about `what`, if a server of `cluster` answers that could serve.
-#[cfg(feature = "replicated-log")]
 fn still_answers(
     what: &str,
     (cluster, addresses): (ClusterId, Vec<String>),

@@ -7,13 +7,11 @@ use serde::de::DeserializeOwned;
 use super::answering;
 use crate::client::servers::Servers;
 use crate::client::status_query::{QueryError, ask};
-use crate::domain::content::Release;
 use crate::domain::content::settings::Report;
 use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::server::chat_state::sites::directory::Subject;
 use crate::server::chat_state::sites::survey::Stock;
-use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 
 pub(crate) fn order(servers: &Servers, order: &Order) -> Result<Listing, QueryError> {
@@ -39,8 +37,6 @@ pub(super) struct Neighbour {
     pub(super) settings: Report,
     /// How many of its voters may fail.
     pub(super) spare_voters: u64,
-    /// Whether all of its servers that answer run version 0.6 or later.
-    pub(super) is_current: bool,
     servers: Servers,
 }
 
@@ -54,7 +50,7 @@ impl Neighbour {
             listing.survey.sites.get(name).cloned()
         };
         let (cluster, addresses) = known
-            .ok_or_else(|| StartError::Other("this site needs version 0.6 for that".into()))?;
+            .ok_or_else(|| StartError::Other(format!("this site knows no address of {name}")))?;
         let (servers, statuses) = answering(Some(cluster), addresses, own);
         if statuses.is_empty() {
             return Err(StartError::Other(format!("no server of {name} answers")));
@@ -72,14 +68,9 @@ impl Neighbour {
             name: name.into(),
             cluster,
             settings: settings.cloned().ok_or_else(|| {
-                StartError::Other(format!(
-                    "{name} does not report its settings (that needs version 0.5 or later)"
-                ))
+                StartError::Other(format!("{name} does not report its settings "))
             })?,
             spare_voters: voters.unwrap_or(1).saturating_sub(1) as u64 / 2,
-            is_current: statuses.iter().all(|status| {
-                status.operation.version.as_deref().map(Release::of) >= Some(RULES_0_6_SINCE)
-            }),
             servers,
         })
     }

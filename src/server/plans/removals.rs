@@ -40,7 +40,6 @@ pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
 pub(super) fn of_account(name: &Name, servers: &Servers) -> Plan {
     let mut plan = Plan::asking(Asks::Never);
     let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
-    // Servers before version 0.6 do not count.
     let found = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls));
     if let Some(meaning) = found.ok().and_then(|mut answer| answer.found.pop())
         && meaning.messages > 0

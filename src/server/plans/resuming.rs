@@ -33,16 +33,15 @@ pub(crate) fn find_first_site(to: &[String], own: &Servers) -> Result<FirstSite,
     let refuse = |problem: &str| StartError::Other(format!("{problem}; nothing was changed"));
     let (_, statuses) = own_cluster(own)?;
     let original = statuses.into_iter().find_map(|status| status.operation.original);
-    let original = original.ok_or_else(|| {
-        refuse("connect to the server on which the backup was restored, with version 0.6 or later")
-    })?;
+    let original =
+        original.ok_or_else(|| refuse("connect to the server on which the backup was restored"))?;
     let other = Servers { addresses: to.into(), tls: own.tls.clone() };
     let listing = order(&other, &Order::List)?;
     let mut sites = listing.survey.sites.iter();
     let name =
         sites.find(|(_, (cluster, _))| *cluster == original.cluster).map(|(name, _)| name.clone());
     let name = name.ok_or_else(|| {
-        refuse("the chat at --to has no site from which this backup is taken; name a server of the chat that made the backup, with version 0.6 or later")
+        refuse("the chat at --to has no site from which this backup is taken; name a server of the chat that made the backup")
     })?;
     Ok(FirstSite { name, listing, last: original.last })
 }

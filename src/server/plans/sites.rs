@@ -98,12 +98,6 @@ fn compare(
     let retention =
         |site: &Neighbour| RETENTION.map(|name| site.settings.value(name).map(String::from));
     let differs = retention(old) != retention(new);
-    if !(old.is_current && new.is_current) {
-        if differs {
-            plan.lose(format!("The retention of {to} will apply, and may delete messages. Upgrade both sites to 0.6 to keep that of {from}."));
-        }
-        return Ok(());
-    }
     // A removed site may have the longer copy of a room that has moved to its successor earlier.
     let affected = subjects.iter().cloned().chain(is_removal.then(|| Class::Site.of(to))).collect();
     let (before, after) = (old.stock(&affected)?, new.stock(&affected)?);

@@ -10,11 +10,10 @@ use crate::domain::content::ancestry::Successor;
 use crate::domain::content::operation::{Original, Ownership};
 use crate::domain::content::plan::{Asks, Plan};
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest, Text};
-use crate::domain::content::{ClusterStatus, Liveness, Release};
+use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::plural::counted;
 use crate::domain::{ClusterId, Index};
 use crate::error::StartError;
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 
 /// New values of settings, by name.
 type Wanted = BTreeMap<String, Option<Text>>;
@@ -84,7 +83,6 @@ fn list_backups(
         let is_cut_off =
             status.leader.is_none() && (has_leader || status.operation.successor.is_some());
         if !is_cut_off
-            && status.operation.version.as_deref().map(Release::of) >= Some(MIGRATE_SINCE)
             && let SettingsAnswer::Checked(checked) = servers.ask_settings(Some(at), &request)?
         {
             for ms in checked.backups_ms {

@@ -1,24 +1,18 @@
 //! The only way into the log. An [`Appender`] does five things for each entry, whether a client has sent it or the leader has made it:
 //!
 //! 1. It first marks a [jump of the clock](crate::server::chat_state::jumps).
-//! 2. It gives a new chat the newest [rules](crate::server::chat_state::upgrade), and an old chat those up to version 0.8 that the entry needs.
+//! 2. Under [rules that only replay](crate::server::chat_state::upgrade), it takes only the entry that ends them.
 //! 3. At a site, a new leader first begins an epoch.
 //! 4. It checks that the log has space.
 //! 5. It gives the entry its timestamp.
 
-mod frozen_triggers;
-
 use crate::domain::timestamp::{is_jump, not_before};
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::jumps::JUMP_ID;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::upgrade::FOUNDING_ID;
-use crate::server::chat_state::upgrade::RulesVersion::{
-    self, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9,
-};
-use crate::server::chat_state::{Change, ReplicatedStorage};
+use crate::server::chat_state::upgrade::{FOUNDING_ID, NEWEST, OLDEST_SERVED, RulesVersion};
 use crate::server::consensus::LogReplica;
-use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::sites::Epoch;
 use crate::server::replicated_log::state_machine::last_timestamp;
 use crate::server::replicated_log::upkeep::clocks::Clocks;
@@ -35,8 +29,6 @@ pub(crate) struct AppenderNotes {
     /// The index of its last [`Conversion`].
     converted: Index,
     epoch: Epoch,
-    /// Whether a new chat starts with the newest rules. A server that another program embeds switches them on only when it needs them.
-    pub(super) founds_with_rules: bool,
 }
 
 /// Appends entries on the leader. Each `step` must have the [corrected](crate::server::replicated_log::upkeep::clocks) time.
@@ -50,17 +42,20 @@ pub(crate) struct Appender<'a> {
 impl Appender<'_> {
     /// Appends an entry that the leader has made. `None` if the log cannot take it now, or this server does not lead.
     pub(crate) fn append_own(&mut self, entry: Message, step: &Step) -> Option<Index> {
-        (step.log.takes_more() && self.prepare_for(&entry, &Change::of(&entry), step))
+        (step.log.takes_more() && self.prepare_for(&entry, step))
             .then(|| self.stamp_and_append(entry, step))?
     }
 
     /// Appends the entries that must precede `entry`, and returns whether the log then has space for `entry`.
-    pub(super) fn prepare_for(&mut self, entry: &Message, change: &Change, step: &Step) -> bool {
-        if !self.mark_jump(step) {
+    pub(super) fn prepare_for(&mut self, entry: &Message, step: &Step) -> bool {
+        if self.storage.now.is_served() {
+            if !self.mark_jump(step) {
+                return false;
+            }
+            self.begin_epoch(step);
+        } else if Some(entry.kind()) != OLDEST_SERVED.first_entry() || !self.migrate(step) {
             return false;
         }
-        self.upgrade_for(entry, change, step);
-        self.begin_epoch(step);
         step.log.takes_more() && self.log.takes_proposals()
     }
 
@@ -69,17 +64,21 @@ impl Appender<'_> {
         last_timestamp(self.log.log(), self.storage.applied()).unwrap_or(self.storage.log_time_ms())
     }
 
+    fn is_unconfirmed_jump(&self, step: &Step) -> bool {
+        let latest_ms = self.latest_ms();
+        latest_ms != 0 && is_jump(latest_ms, step.wall_ms) && !self.clocks.confirm(step)
+    }
+
     /// Marks a jump of the clock that nothing confirms. Returns whether an entry with the time of `step` may follow.
     fn mark_jump(&mut self, step: &Step) -> bool {
-        let (latest_ms, clock_ms) = (self.latest_ms(), step.wall_ms);
-        if latest_ms == 0 || !is_jump(latest_ms, clock_ms) || self.clocks.confirm(step) {
+        if !self.is_unconfirmed_jump(step) {
             return true;
         }
+        let (latest_ms, clock_ms) = (self.latest_ms(), step.wall_ms);
         // What the jump lets expire is known when all entries are applied.
         if self.storage.applied() < self.log.last() || !step.log.takes_more() {
             return false;
         }
-        self.upgrade_for_jump(step);
         let mark = Message::of(Kind::Noop, self.log.membership.node_id.as_str()).with_id(JUMP_ID);
         let is_marked = self.stamp_and_append(mark, step).is_some();
         if is_marked {
@@ -93,14 +92,10 @@ impl Appender<'_> {
     }
 
     pub(super) fn stamp_and_append(&mut self, entry: Message, step: &Step) -> Option<Index> {
-        let timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
+        // Earlier rules would let things expire at a jump. So the log time stands still until the served rules are in force.
+        let has_time = self.storage.now.is_served() || !self.is_unconfirmed_jump(step);
+        let timestamp = has_time.then(|| not_before(self.storage.log_time_ms(), step.wall_ms));
         self.log.propose(Message { timestamp, ..entry }, step)
-    }
-
-    /// Appends an entry of the leader that has no content, and does not advance the log's time.
-    fn append_without_time(&mut self, kind: Kind, step: &Step) -> Option<Index> {
-        let entry = Message::of(kind, self.log.membership.node_id.as_str());
-        self.log.propose(entry, step)
     }
 
     /// Begins an epoch if this server is the new leader of a site.
@@ -112,15 +107,13 @@ impl Appender<'_> {
         }
     }
 
-    /// Converts the next part of the history to shared blocks, once a room is long enough and all members know them. Until then
-    /// each server can go back to version 0.2.
+    /// Converts the next part of the history to shared blocks, once a room is long enough.
     pub(crate) fn convert_when_due(&mut self, step: &Step) {
         let block_bytes = self.notes.block_bytes.unwrap_or(BLOCK_BYTES);
         let is_under_way =
             (self.storage.applied() + 1..=self.log.last()).contains(&self.notes.converted);
         if is_under_way
             || self.storage.old_names.are_in_use()
-            || self.log.member_before(STORE_SINCE).is_some()
             || !self.storage.messages.needs_conversion(block_bytes)
         {
             return;
@@ -128,69 +121,45 @@ impl Appender<'_> {
         self.convert(step);
     }
 
-    /// Gives a new chat the newest rules that all its members know.
-    pub(crate) fn found_rules(&mut self, step: &Step) {
+    /// Gives a new chat the newest rules that all its members know. Returns whether the chat is new.
+    pub(crate) fn found_rules(&mut self, step: &Step) -> bool {
         let log = self.log.log();
         let is_of_consensus = |index| {
             log.read(index).is_some_and(|entry| matches!(entry.kind(), Kind::Noop | Kind::Members))
         };
-        if self.notes.founds_with_rules
-            && log.base() == 0
+        let is_new = log.base() == 0
             && log.last() <= BLANK_ENTRIES_MAX
-            && (1..=log.last()).all(is_of_consensus)
-            && step.log.takes_more()
-            && self.mark_jump(step)
-        {
-            let versions = self.known_versions(|_| true);
-            self.switch_on(&versions, FOUNDING_ID, step);
+            && (1..=log.last()).all(is_of_consensus);
+        if is_new {
+            let is_known = self.log.member_before(NEWEST.since()).is_none();
+            self.switch_on(if is_known { NEWEST } else { OLDEST_SERVED }, FOUNDING_ID, step);
+        }
+        is_new
+    }
+
+    /// Appends the entries that take a chat from rules that only replay to those of `version`. The last one has the message id `id`.
+    pub(crate) fn switch_on(&mut self, version: RulesVersion, id: &str, step: &Step) {
+        let Some(kind) = version.first_entry().filter(|_| self.migrate(step)) else { return };
+        let entry = Message::of(kind, self.log.membership.node_id.as_str()).with_id(id);
+        if let Some(index) = self.stamp_and_append(entry, step) {
+            log::info!("from entry {index} on the log needs version {}", version.oldest_reader());
         }
     }
 
-    /// The versions whose entries switch on the newest rules that are wanted, and that all members know. The later entries follow a MIGRATE.
-    fn known_versions(&self, is_wanted: impl Fn(RulesVersion) -> bool) -> Vec<RulesVersion> {
-        let is_possible = |version: &RulesVersion| {
-            is_wanted(*version) && self.log.member_before(version.since()).is_none()
-        };
-        let (earlier, later) = ([V0_5, V0_4], [V0_9, V0_8, V0_7, V0_6]);
-        let newest = |versions: &[RulesVersion]| versions.iter().copied().find(is_possible);
-        newest(&earlier).into_iter().chain(newest(&later)).collect()
+    /// Appends the conversion and the MIGRATE that the served rules must follow, and returns whether the log has both.
+    /// A second one of either does no harm.
+    fn migrate(&mut self, step: &Step) -> bool {
+        let (is_converted, is_migrated) = self.storage.now.is_converted_and_migrated();
+        let migrate = Message::of(Kind::Migrate, self.log.membership.node_id.as_str());
+        step.log.takes_more()
+            && (is_converted || self.convert(step))
+            && (is_migrated || self.log.propose(migrate, step).is_some())
     }
 
-    /// Appends the first entry of each of `versions`, with the message id `id`.
-    fn switch_on(&mut self, versions: &[RulesVersion], id: &str, step: &Step) {
-        if !versions.is_empty() && !self.storage.now.has_rules(V0_3) {
-            self.convert(step);
-        }
-        for version in versions {
-            let Some(kind) = version.first_entry() else { continue };
-            let entry = Message::of(kind, self.log.membership.node_id.as_str()).with_id(id);
-            // Only these types have a record in the audit trail, which needs the time.
-            let appended = if *version >= V0_7 {
-                self.stamp_and_append(entry, step)
-            } else {
-                self.log.propose(entry, step)
-            };
-            if let Some(index) = appended {
-                log::info!(
-                    "from entry {index} on the log needs version {}",
-                    version.oldest_reader()
-                );
-            }
-        }
-    }
-
-    fn convert(&mut self, step: &Step) {
+    fn convert(&mut self, step: &Step) -> bool {
         let block_bytes = self.notes.block_bytes.unwrap_or(BLOCK_BYTES);
         let entry = Message::of(Kind::Noop, self.log.membership.node_id.as_str());
-        let Some(index) = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step)
-        else {
-            return;
-        };
-        self.notes.converted = index;
-        if !self.storage.messages.has_shared_blocks() {
-            log::info!(
-                "from entry {index} on the log needs version 0.3, and old messages move to the store"
-            );
-        }
+        let index = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step);
+        index.inspect(|index| self.notes.converted = *index).is_some()
     }
 }

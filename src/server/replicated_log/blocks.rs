@@ -21,7 +21,6 @@ use std::time::{Duration, Instant};
 
 use super::upkeep::Upkeep;
 use super::{LogEngine, LogReplica, ReplicatedStorage};
-use crate::domain::content::Release;
 use crate::domain::{NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::store::{Count, MessageStore};
@@ -34,8 +33,6 @@ mod fetching;
 mod keeping;
 mod skipping;
 
-/// The first release that has the store.
-pub(super) const STORE_SINCE: Release = Release(0, 3);
 /// The size of one transaction, in bytes. The sync of a larger one would delay that of the log.
 const WRITTEN_BYTES: u64 = 1 << 20;
 /// How long fewer bytes wait. Meanwhile the log has them, and a block that changes again is written only once.

@@ -5,20 +5,21 @@ use std::time::Instant;
 
 use super::commands::account::operator_session;
 use super::commands::bot_relay::Relay;
-use super::commands::{handler_of, must_all_run};
+use super::commands::handler_of;
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
 use super::queries::describe_room;
 use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
 use super::upkeep::clocks::LogHeartbeat;
+use super::upkeep::old_rules::ON_TRIAL;
 use super::{LogEngine, is_used, keep_while_used, settings, sites};
 use crate::domain::content::settings::Report;
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Hello, JoinRoom, Limit, OrderStatus,
     Position, Presence, Release, Rule, Welcome,
 };
-use crate::domain::ids::{Name, Named, partners};
+use crate::domain::ids::{Name, partners};
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::parse;
 use crate::domain::{Cause, Kind, NodeId, RequestError};
@@ -27,7 +28,7 @@ use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
-use crate::server::core::{Blocked, ChatRequest, Core, Handled, PeerMessage, Request};
+use crate::server::core::{Blocked, ChatRequest, Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::replicated_log::notices;
 use crate::server::step::Step;
@@ -43,8 +44,9 @@ impl Engine for LogEngine {
         Leadership { leader: log.leader(), term: log.term(), state: log.state() }
     }
 
-    fn waits_for(&self) -> Option<String> {
-        self.log.waits_for().or_else(|| self.blocks.waits_for_block())
+    fn waits_for(&self, core: &Core) -> Option<String> {
+        let trial = || self.waits_for_end_of_trial(core).then(|| ON_TRIAL.into());
+        self.log.waits_for().or_else(|| self.blocks.waits_for_block()).or_else(trial)
     }
 
     fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
@@ -99,9 +101,21 @@ impl Engine for LogEngine {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        // The settings can be read during an upgrade.
-        if let Some(since) = msg.rules().since.filter(|_| msg.kind() != Kind::Settings) {
-            must_all_run(since, &self.storage, &self.log, msg)?;
+        // Only an operator gets this far before the server is ready.
+        if !self.storage.now.is_served()
+            && !matches!(msg.kind(), Kind::FinishUpgrade | Kind::Member)
+        {
+            let message_id = msg.message_id.clone();
+            return Err(if self.waits_for_end_of_trial(core) {
+                let refusal = RequestError::ChangeRefused {
+                    message_id,
+                    reason: ON_TRIAL.into(),
+                    later: false,
+                };
+                refusal.because(Cause::NeedsUpgrade).into()
+            } else {
+                not_ready(&message_id, "the server is starting")
+            });
         }
 
         match (handler_of(msg).request)(self, core, request) {
@@ -149,6 +163,9 @@ impl Engine for LogEngine {
             Kind::Heartbeat => {
                 let beat: LogHeartbeat = parse(msg)?;
                 self.clocks.note(from, &beat, step.now);
+                if beat.has_leader {
+                    self.upkeep.cut_off.hear_of_leader(core, step);
+                }
                 if let Some(report) = beat.service {
                     self.upkeep.service.note(from, report, step.now);
                 }
@@ -299,14 +316,6 @@ impl Engine for LogEngine {
         is_used(&self.storage, core, room_id)
     }
 
-    fn kept_apart(&self, _: &Core, named: Named, old: &str) -> Option<Name> {
-        self.storage.old_names.kept_apart(named, old).cloned()
-    }
-
-    fn verifier(&self, user: &str) -> Option<&str> {
-        self.storage.account(user)?.password()
-    }
-
     fn may_know(&self, core: &Core, reader: Reader, room_id: &str) -> bool {
         let session = match reader {
             _ if partners(room_id).is_some() => return false,
@@ -355,7 +364,7 @@ impl Engine for LogEngine {
         let (cause, waits_for) = match core.successor() {
             Some(successor) => (Cause::Superseded, Some(successor.reason())),
             None => {
-                (self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause), self.waits_for())
+                (self.log.obstacle().map_or(Cause::Other, |(cause, _)| cause), self.waits_for(core))
             }
         };
         status.wait_cause = waits_for.is_some().then_some(cause);

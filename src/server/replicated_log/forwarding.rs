@@ -40,7 +40,7 @@ pub(super) enum Urgency {
 
 /// A client's uncommitted message.
 #[derive(Clone, Debug)]
-pub struct Outgoing {
+pub(crate) struct Outgoing {
     /// The connection that sent it. Its acknowledgement goes only there.
     pub conn: ConnId,
     /// When it arrived.
@@ -50,11 +50,11 @@ pub struct Outgoing {
 }
 
 /// Where to forward to: the leader and the term in which it leads.
-pub type Target = (NodeId, Term);
+pub(crate) type Target = (NodeId, Term);
 
 /// The uncommitted messages of this server's clients.
 #[derive(Debug, Default)]
-pub struct ForwardQueue {
+pub(crate) struct ForwardQueue {
     /// By number, in order of arrival. Boxed, because a tree copies its values on the stack, and each connection's thread keeps the pages of
     /// its deepest call.
     queue: BTreeMap<u64, Box<Outgoing>>,
@@ -76,7 +76,7 @@ pub struct ForwardQueue {
 
 impl ForwardQueue {
     /// Adds a message. If it is already in the queue, only updates its connection and returns false.
-    pub fn push(&mut self, session: &str, outgoing: Outgoing) -> bool {
+    pub(crate) fn push(&mut self, session: &str, outgoing: Outgoing) -> bool {
         self.push_with(session, outgoing, Urgency::AtOnce)
     }
 
@@ -119,7 +119,7 @@ impl ForwardQueue {
     }
 
     /// Removes a message that was committed.
-    pub fn done(&mut self, session: &str, message_id: &str) -> Option<Outgoing> {
+    pub(crate) fn done(&mut self, session: &str, message_id: &str) -> Option<Outgoing> {
         let (numbers, bytes) = self.sessions.get_mut(session)?;
         let done = self.queue.remove(&numbers.remove(message_id)?)?;
         *bytes -= done.msg.content.text_or_json().len();
@@ -131,7 +131,7 @@ impl ForwardQueue {
 
     /// Removes the messages of a session whose connection has closed. The client repeats them, here or on another
     /// server. Changes of [presence](super::commands::presence) stay.
-    pub fn drop_session(&mut self, session: &str) {
+    pub(crate) fn drop_session(&mut self, session: &str) {
         let Some((numbers, _)) = self.sessions.get(session) else { return };
         let is_repeated = |number| self.queue.get(number).is_some_and(|it| it.msg.origin.is_none());
         let repeated = numbers.iter().filter(|(_, number)| is_repeated(*number));
@@ -142,7 +142,7 @@ impl ForwardQueue {
     }
 
     /// The number of waiting messages of `session`, and the total size of their texts in bytes.
-    pub fn waiting_of(&self, session: &str) -> (usize, usize) {
+    pub(crate) fn waiting_of(&self, session: &str) -> (usize, usize) {
         self.sessions.get(session).map_or((0, 0), |(numbers, bytes)| (numbers.len(), *bytes))
     }
 
@@ -153,13 +153,13 @@ impl ForwardQueue {
     }
 
     /// When a waiting message arrived.
-    pub fn since(&self, session: &str, message_id: &str) -> Option<Instant> {
+    pub(crate) fn since(&self, session: &str, message_id: &str) -> Option<Instant> {
         let number = self.sessions.get(session)?.0.get(message_id)?;
         self.queue.get(number).map(|outgoing| outgoing.since)
     }
 
     /// The connections with a message that has waited since `since` or longer.
-    pub fn waiting_since(&self, since: Instant) -> BTreeSet<ConnId> {
+    pub(crate) fn waiting_since(&self, since: Instant) -> BTreeSet<ConnId> {
         let old = self.queue.values().take_while(|outgoing| outgoing.since <= since);
         old.map(|outgoing| outgoing.conn).collect()
     }
@@ -179,12 +179,12 @@ impl ForwardQueue {
     }
 
     /// The waiting messages, in order.
-    pub fn messages(&self) -> impl Iterator<Item = &Message> {
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &Message> {
         self.queue.values().map(|outgoing| &outgoing.msg)
     }
 
     /// Sets the leader. A new leader or term restarts from the first message.
-    pub fn set_leader(&mut self, target: Option<Target>) {
+    pub(crate) fn set_leader(&mut self, target: Option<Target>) {
         if self.target != target {
             self.target = target;
             self.restart();
@@ -192,12 +192,12 @@ impl ForwardQueue {
     }
 
     /// Restarts from the first message: the connection was lost, or the leader refused one.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         (self.passed_on, self.count) = (0, 0);
     }
 
     /// Returns the messages to forward now and their destination, numbered and with the leader's term.
-    pub fn due(&mut self) -> Option<(NodeId, Vec<Message>)> {
+    pub(crate) fn due(&mut self) -> Option<(NodeId, Vec<Message>)> {
         let (leader, term) = self.target.as_ref().filter(|_| self.urgent > self.passed_on)?.clone();
         let fresh = self.queue.range(self.passed_on + 1..);
         let mut fresh: Vec<_> = fresh.collect();
@@ -233,7 +233,7 @@ fn entry_of<'a, T: Default>(map: &'a mut FastMap<String, T>, session: &str) -> &
 
 /// Takes forwarded messages on the leader.
 #[derive(Debug, Default)]
-pub struct ForwardReceiver {
+pub(crate) struct ForwardReceiver {
     /// The next number from each server. None after a refusal, until that server restarts from 1.
     next: BTreeMap<NodeId, u64>,
     /// The ids of the messages that were appended in this term and are not committed yet, by session.
@@ -245,14 +245,14 @@ pub struct ForwardReceiver {
 
 impl ForwardReceiver {
     /// Sets the term in which this server leads; `None` if it does not lead.
-    pub fn lead(&mut self, term: Option<Term>) {
+    pub(crate) fn lead(&mut self, term: Option<Term>) {
         if self.term != term {
             *self = Self { term, ..Self::default() };
         }
     }
 
     /// Whether the message with this term and number is the next one of `from`.
-    pub fn takes(&mut self, from: &NodeId, msg: &Message) -> bool {
+    pub(crate) fn takes(&mut self, from: &NodeId, msg: &Message) -> bool {
         let Some(number) = msg.seq.filter(|_| self.term.is_some() && msg.term == self.term) else {
             return false;
         };
@@ -281,12 +281,12 @@ impl ForwardReceiver {
     }
 
     /// A message of `from` could not be appended: refuses its messages until it restarts from 1.
-    pub fn refused(&mut self, from: &NodeId) {
+    pub(crate) fn refused(&mut self, from: &NodeId) {
         self.next.remove(from);
     }
 
     /// Notes that the message was appended. Returns false if it was appended before.
-    pub fn place(&mut self, msg: &Message) -> bool {
+    pub(crate) fn place(&mut self, msg: &Message) -> bool {
         let Some((session, message_id)) = msg.duplicate_key() else { return false };
         entry_of(&mut self.placed, session).insert(message_id.into())
     }
@@ -300,7 +300,7 @@ impl ForwardReceiver {
     }
 
     /// The message was committed.
-    pub fn done(&mut self, session: &str, message_id: &str) {
+    pub(crate) fn done(&mut self, session: &str, message_id: &str) {
         if let Some(ids) = self.placed.get_mut(session)
             && ids.remove(message_id)
             && ids.is_empty()

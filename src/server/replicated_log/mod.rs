@@ -29,10 +29,13 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::Unbounded;
 
+use crate::domain::Index;
 use crate::domain::RequestError;
 use crate::domain::ids::partners;
 use crate::network::ConnId;
 use crate::server::chat_state::Effect;
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::LogReplica;
 use crate::server::consensus::raft::LeaderPolicy;
 use crate::server::core::Core;
 use crate::server::core::replays::ReplayKey;
@@ -43,31 +46,22 @@ mod appender;
 mod blocks;
 mod commands;
 mod engine;
-pub mod forwarding;
+pub(crate) mod forwarding;
 pub mod login;
-#[cfg(not(feature = "sites"))]
-pub(crate) mod no_sites;
 mod notices;
 pub mod offline;
 mod pipeline;
 mod queries;
 pub(super) mod services;
 pub(crate) mod settings;
-#[cfg(feature = "sites")]
 pub(crate) mod sites;
 pub(super) mod state_machine;
 mod upkeep;
 
-#[doc(hidden)]
-pub use crate::compat::paths::replicated_log::*;
-#[cfg(not(feature = "sites"))]
-pub(crate) use no_sites as sites;
 #[cfg(feature = "search")]
 pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;
-#[cfg(any(feature = "search", feature = "web"))]
 pub(super) use upkeep::erasure::period_ms;
-#[cfg(any(feature = "acme", feature = "push"))]
 pub(super) use upkeep::is_due;
 
 /// The state of a server with a replicated log, besides the parts that every server has.

@@ -38,7 +38,7 @@ pub struct Wanted {
 
 /// Replays a data folder as a starting server does, to find out whether something is missing.
 #[derive(Debug)]
-pub struct Replay {
+pub(crate) struct Replay {
     /// `None` in the design `ring`.
     node: Option<RaftNode>,
     disks: Disks,
@@ -83,13 +83,11 @@ impl Replay {
     }
 
     /// The id of the folder's chat.
-    #[cfg(feature = "tls")]
     pub(crate) fn cluster(&self) -> Option<crate::domain::ClusterId> {
         Some(self.rank(TermEnds::default())?.cluster)
     }
 
     /// The addresses of the voters and learners.
-    #[cfg(feature = "tls")]
     pub(crate) fn member_addresses(&self) -> Vec<String> {
         self.node.iter().flat_map(|node| self.notes.member_addresses(node)).collect()
     }
@@ -97,7 +95,7 @@ impl Replay {
 
 /// Checks all that a restore needs: the [`Replay`], and the [hash chain](check_chain).
 #[derive(Debug)]
-pub struct Restorable {
+pub(crate) struct Restorable {
     replay: Replay,
     /// `None` in the design `ring`.
     stored: Option<Stored>,
@@ -107,7 +105,6 @@ pub struct Restorable {
 
 impl Restorable {
     /// See [`Replay::rank`].
-    #[cfg(feature = "web")]
     pub(crate) fn rank(&self) -> Option<CopyRank> {
         self.replay.rank(self.terms.clone())
     }
@@ -330,7 +327,7 @@ impl OfflineLog {
     }
 
     /// The contents of a data folder that has this log instead of the one in `stored`.
-    pub fn replace_log_of(self, stored: Stored) -> Stored {
+    pub(crate) fn replace_log_of(self, stored: Stored) -> Stored {
         // The term, the vote and the first members stay. The notes about the disks of the old cluster do not.
         let stays = |record: &Message| {
             if record.seq.is_some() {

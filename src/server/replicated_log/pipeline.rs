@@ -256,7 +256,7 @@ impl LogEngine {
         if !(handler_of(&msg).append)(self, &mut msg, &mut change) {
             return true;
         }
-        if !self.appender().prepare_for(&msg, &change, step) {
+        if !self.appender().prepare_for(&msg, step) {
             self.pipeline.intake.refused(from);
             return false;
         }

@@ -41,10 +41,8 @@ pub mod multicast;
 pub(crate) mod presence;
 mod recovery;
 pub(crate) mod replay;
-pub mod replication;
+pub(crate) mod replication;
 
-#[doc(hidden)]
-pub use crate::compat::paths::ring::*;
 pub(crate) mod rooms;
 pub(crate) mod sync;
 pub(crate) mod tampered;

@@ -45,7 +45,7 @@ use crate::server::step::Step;
 use crate::storage::LogIndex;
 
 /// The most messages that one room holds back. Further ones are dropped, and SYNC fetches them again.
-pub const HOLD_BACK_MAX: usize = 10_000;
+pub(crate) const HOLD_BACK_MAX: usize = 10_000;
 
 /// The most rooms in one confirmation, so that it fits a frame.
 const CONFIRMED_MAX: usize = 1_000;
@@ -111,7 +111,7 @@ impl CausalMulticastHandler {
     }
 
     /// The replication state of `room_id`. Created if the room is new.
-    pub fn replication(&mut self, room_id: &str) -> &mut Replication {
+    pub(crate) fn replication(&mut self, room_id: &str) -> &mut Replication {
         if !self.replication.contains_key(room_id) {
             self.replication.insert(room_id.into(), Replication::default());
         }
@@ -120,7 +120,7 @@ impl CausalMulticastHandler {
     }
 
     /// The replication state of `room_id`, if there is a copy of it here.
-    pub fn replication_of(&self, room_id: &str) -> Option<&Replication> {
+    pub(crate) fn replication_of(&self, room_id: &str) -> Option<&Replication> {
         self.replication.get(room_id)
     }
 
@@ -135,14 +135,14 @@ impl CausalMulticastHandler {
     }
 
     /// Marks `room_id` as changed, so that it is settled.
-    pub fn mark_dirty(&mut self, room_id: &str) {
+    pub(crate) fn mark_dirty(&mut self, room_id: &str) {
         if !self.touched.contains(room_id) {
             self.touched.insert(room_id.into());
         }
     }
 
     /// Takes the set of rooms that changed.
-    pub fn take_dirty(&mut self) -> BTreeSet<String> {
+    pub(crate) fn take_dirty(&mut self) -> BTreeSet<String> {
         mem::take(&mut self.touched)
     }
 
@@ -302,14 +302,18 @@ impl CausalMulticastHandler {
     }
 
     /// Adds acknowledgements that will be due for messages of `room_id`.
-    pub fn add_pending_acks(&mut self, room_id: &str, acks: impl IntoIterator<Item = PendingAck>) {
+    pub(crate) fn add_pending_acks(
+        &mut self,
+        room_id: &str,
+        acks: impl IntoIterator<Item = PendingAck>,
+    ) {
         let replication = self.replication(room_id);
         acks.into_iter().for_each(|ack| replication.owe(ack));
         self.mark_dirty(room_id);
     }
 
     /// The number of acknowledgements that clients in `room_id` are still waiting for.
-    pub fn count_pending_acks(&self, room_id: &str) -> usize {
+    pub(crate) fn count_pending_acks(&self, room_id: &str) -> usize {
         self.replication.get(room_id).map_or(0, Replication::owed)
     }
 
@@ -349,13 +353,13 @@ impl CausalMulticastHandler {
     }
 
     /// `node_id` has delivered the messages of `room_id` that `clock` covers.
-    pub fn note_held(&mut self, node_id: &NodeId, room_id: &str, clock: &VectorClock) {
+    pub(crate) fn note_held(&mut self, node_id: &NodeId, room_id: &str, clock: &VectorClock) {
         self.replication(room_id).held.entry(node_id.clone()).or_default().merge(clock);
         self.mark_dirty(room_id);
     }
 
     /// `node_id` reports how many of this server's messages it has delivered and synced.
-    pub fn handle_held(&mut self, node_id: &NodeId, Held { origin, rooms }: &Held) {
+    pub(crate) fn handle_held(&mut self, node_id: &NodeId, Held { origin, rooms }: &Held) {
         for (room_id, count) in rooms {
             let Some(replication) = self.replication.get_mut(room_id) else { continue };
             replication.held.entry(node_id.clone()).or_default().raise(origin, count.held);
@@ -368,7 +372,7 @@ impl CausalMulticastHandler {
     ///
     /// A copy that was catching up is compared again. Perhaps no other server has the messages that it waited for, and
     /// clients could never join the room.
-    pub fn forget_node(&mut self, node_id: &NodeId) {
+    pub(crate) fn forget_node(&mut self, node_id: &NodeId) {
         for replication in self.replication.values_mut() {
             replication.target = None;
             replication.held.remove(node_id);
@@ -386,7 +390,12 @@ impl CausalMulticastHandler {
     }
 
     /// Confirms the messages that were delivered and synced since the last call to the servers that stamped them.
-    pub fn send_confirmations(&mut self, rooms: &IndexMap<String, Room>, me: &NodeId, step: &Step) {
+    pub(crate) fn send_confirmations(
+        &mut self,
+        rooms: &IndexMap<String, Room>,
+        me: &NodeId,
+        step: &Step,
+    ) {
         for (origin, confirmed) in mem::take(&mut self.to_confirm) {
             let count_in = |room_id: &String| {
                 let (room, known) = (rooms.get(room_id)?, self.replication.get(room_id)?);

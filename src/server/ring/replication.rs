@@ -62,7 +62,7 @@ pub struct Settled {
 
 /// Whether the texts of a copy can be trusted. The log that they were read from may have been modified.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Texts {
+pub(crate) enum Texts {
     /// They came from clients and other servers, or match those of another server.
     #[default]
     Confirmed,
@@ -74,7 +74,7 @@ pub enum Texts {
 
 /// The replication state of a room: which servers hold which messages.
 #[derive(Clone, Debug, Default)]
-pub struct Replication {
+pub(crate) struct Replication {
     /// The other servers that receive this room's messages.
     pub replicas: BTreeSet<NodeId>,
     /// What each other server is known to have delivered.
@@ -121,7 +121,7 @@ impl Replication {
     }
 
     /// Message `count` of `origin` was sent to `node_id` on the current connection.
-    pub fn note_sent(&mut self, node_id: &NodeId, origin: &Incarnation, count: u64) {
+    pub(crate) fn note_sent(&mut self, node_id: &NodeId, origin: &Incarnation, count: u64) {
         if let Some(sent) = self.sent.get_mut(node_id) {
             // The entry counts messages that were sent without a gap, so after a gap it stays.
             if sent.get(origin) + 1 == count {
@@ -216,7 +216,7 @@ impl Replication {
     }
 
     /// Whether `node_id` is known to hold everything that `room` holds here.
-    pub fn is_covered_by(&self, node_id: &NodeId, room: &Room) -> bool {
+    pub(crate) fn is_covered_by(&self, node_id: &NodeId, room: &Room) -> bool {
         self.held.get(node_id).is_some_and(|held| held.covers(&room.clock))
     }
 }

@@ -20,7 +20,7 @@ use crate::server::step::Step;
 
 impl Ring {
     /// The live servers that replicate `room_id`.
-    pub fn replicas_of(&self, core: &Core, room_id: &str) -> BTreeSet<NodeId> {
+    pub(crate) fn replicas_of(&self, core: &Core, room_id: &str) -> BTreeSet<NodeId> {
         let mut replicas = core.presence.nodes_in(room_id);
         if let Some(host) = self.metadata_store.host(room_id) {
             replicas.extend(core.keepers_of(host));

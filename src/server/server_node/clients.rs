@@ -19,7 +19,7 @@ use crate::server::step::Step;
 /// The pages that a stopping server sends away at once, at least.
 const DRAINED_LEAST: usize = 2;
 
-/// The released [`Welcome`], with the fields of later versions.
+/// [`Welcome`], with further fields.
 #[derive(serde::Serialize)]
 struct NamedWelcome<'a> {
     #[serde(flatten)]
@@ -61,7 +61,6 @@ impl ServerNode {
         // Without a secret, the session cannot be resumed. Its id is unique, because incarnations and connection ids
         // are never reused.
         let lasting = join.secret.as_ref().map(Secret::session_id);
-        let lasting = lasting.or_else(|| self.core.first_client(conn)?.session_id());
         let may_return = lasting.is_some();
         let session = lasting.unwrap_or_else(|| {
             Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0))

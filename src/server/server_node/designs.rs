@@ -8,10 +8,8 @@ use crate::domain::content::ClientJoin;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::Engine;
 use crate::server::settings::NodeConfig;
-#[cfg(feature = "ring")]
 use crate::server::{CausalMulticastHandler, MetadataStore, ring::Ring};
 use crate::server::{Design, ServerNode};
-#[cfg(feature = "replicated-log")]
 use {
     crate::domain::Kind,
     crate::domain::content::{AccountContent, MemberContent, mail::Email},
@@ -25,14 +23,9 @@ use {
 /// The engine of the design in `config`.
 pub(super) fn engine_of(config: &NodeConfig, now: Instant) -> Box<dyn Engine> {
     match config.design {
-        #[cfg(feature = "ring")]
         Design::Ring => Box::new(Ring::new(config, now)),
-        #[cfg(feature = "replicated-log")]
         Design::Sequencer => Box::new(LogEngine::new(LeaderPolicy::Bully, config)),
-        #[cfg(feature = "replicated-log")]
         Design::Raft => Box::new(LogEngine::new(LeaderPolicy::RandomTimeout, config)),
-        #[cfg(not(all(feature = "ring", feature = "replicated-log")))]
-        design => panic!("{design} was refused: this program was built without it"),
     }
 }
 
@@ -43,27 +36,9 @@ impl ServerNode {
     }
 }
 
-#[cfg(not(feature = "replicated-log"))]
-impl ServerNode {
-    /// Without accounts there is no such login.
-    #[expect(
-        clippy::unused_self,
-        clippy::unnecessary_wraps,
-        reason = "it stands for the real method"
-    )]
-    pub(super) fn login_by_address(
-        &mut self,
-        _: Request,
-        _: &ClientJoin,
-    ) -> Handled<Option<(Message, String)>> {
-        Ok(None)
-    }
-}
-
-#[cfg(feature = "ring")]
 impl ServerNode {
     /// The design `ring`, if this server runs it.
-    pub fn ring_engine(&self) -> Option<&Ring> {
+    pub(crate) fn ring_engine(&self) -> Option<&Ring> {
         (&*self.engine as &dyn Any).downcast_ref()
     }
 
@@ -78,7 +53,6 @@ impl ServerNode {
     }
 }
 
-#[cfg(feature = "replicated-log")]
 impl ServerNode {
     /// The replicated log, if the design of this server has one.
     pub fn log_engine(&self) -> Option<&LogEngine> {

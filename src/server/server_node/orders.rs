@@ -2,7 +2,6 @@
 
 use super::ServerNode;
 use crate::domain::content::operation::{Order, Ordered};
-#[cfg(feature = "replicated-log")]
 use crate::domain::content::operation::{Progress, Task};
 use crate::domain::content::plan::{Intent, PlanAnswer};
 use crate::error::RequestError;
@@ -14,9 +13,7 @@ impl ServerNode {
         self.must_be_operator(request)?;
         let progress = match order.task {
             // The operator repeats an order until it has ended.
-            #[cfg(feature = "replicated-log")]
             _ if self.must_await_stores(&order) => Progress::Working,
-            #[cfg(feature = "replicated-log")]
             Task::TakeOver { from } => self.take_over(request, order, from)?,
             _ => self.core.jobs.submit(order, &self.core.settings.stores),
         };
@@ -25,7 +22,6 @@ impl ServerNode {
     }
 
     /// Whether `order` is new, and needs the stores that the thread `settings` is about to open.
-    #[cfg(feature = "replicated-log")]
     fn must_await_stores(&self, order: &Order) -> bool {
         let settings = self.log_engine().map(|engine| &engine.services.settings);
         !matches!(order.task, Task::Reach { .. })
@@ -36,7 +32,6 @@ impl ServerNode {
     }
 
     /// The chat takes the place of a relative at once. A worker then takes over the bucket and the backups.
-    #[cfg(feature = "replicated-log")]
     fn take_over(
         &mut self,
         request: Request,

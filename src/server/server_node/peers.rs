@@ -34,7 +34,7 @@ impl ServerNode {
         }
         if let Err(refusal) = self.core.check_cluster_id(&hello, dialled.as_deref()) {
             self.core.hear_introduction(msg, step);
-            self.core.introduce_chat(conn, &hello.version, step);
+            self.core.introduce_chat(conn, step);
             if let Some(id) = hello.cluster_id {
                 self.core.cluster.note_other_server(id, &hello.address, step.now);
             }

@@ -7,15 +7,10 @@
 use crate::domain::Message;
 use crate::error::StartError;
 use crate::server::ServerNode;
-#[cfg(feature = "replicated-log")]
 use crate::server::replicated_log::offline::Replay;
 use crate::server::terms::term_limit;
 use crate::storage::snapshot::{self, Contents};
 use crate::storage::{DataFolder, FileLog, LogOptions, OnDamage};
-
-/// Without the replicated log there is nothing to check besides the lines.
-#[cfg(not(feature = "replicated-log"))]
-type Replay = ();
 
 /// How a log is opened.
 pub(crate) struct LogOpening {

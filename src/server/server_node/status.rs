@@ -102,15 +102,10 @@ impl ServerNode {
         } else if reader.is_some() {
             // Sessions may not see this report. Building it only to hide it would cost each page's thread 8 KiB of stack.
             status.operation.settings = self.engine.settings_report(&self.core);
-            #[cfg(feature = "replicated-log")]
-            if let Some(engine) = self.log_engine() {
-                status.operation.unsettled_tokens = engine.storage.people.unsettled_tokens();
-            }
         }
         let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
         if matches!(reader, Some(Reader::Stranger)) && !conn_ip.is_some_and(|it| it.is_loopback()) {
             (status.operation.settings, status.operation.original) = (None, None);
-            status.operation.unsettled_tokens.clear();
         }
         let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();
         step.cm.send_to_conn(conn, &frame);
@@ -140,6 +135,7 @@ impl ServerNode {
     }
 
     /// The status, with the first rooms after the name `after`.
+    #[cfg(any(test, fuzzing))]
     pub(crate) fn status_for_operator(&self, after: &str, step: &Step) -> ClusterStatus {
         let mut status = self.status_for(Reader::Operator, after, step);
         status.operation.settings = self.engine.settings_report(&self.core);
@@ -267,7 +263,7 @@ impl ServerNode {
 
     /// Why this server has no leader, if it knows.
     pub(super) fn waits_for(&self) -> Option<String> {
-        self.core.successor().map(Successor::reason).or_else(|| self.engine.waits_for())
+        self.core.successor().map(Successor::reason).or_else(|| self.engine.waits_for(&self.core))
     }
 
     /// Why a client would have to wait here. `None` if it would not. Load balancers and container probes use this.
@@ -277,7 +273,7 @@ impl ServerNode {
         }
         match self.leader_id().filter(|_| self.core.successor().is_none()) {
             Some(_) if self.core.is_ready() => None,
-            Some(_) => Some("it is starting".into()),
+            Some(_) => Some(self.waits_for().unwrap_or_else(|| "it is starting".into())),
             None => Some(self.waits_for().unwrap_or_else(|| "no leader is elected".into())),
         }
     }

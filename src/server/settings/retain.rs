@@ -62,7 +62,7 @@ fn quantity(text: &str) -> Result<Option<Quantity>, String> {
 }
 
 /// Parses an age such as `30d`. The error is a sentence for the operator.
-pub fn parse_age(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_age(text: &str) -> Result<Duration, String> {
     match quantity(text).map_err(|problem| format!("{text:?} {problem}"))? {
         Some(Quantity::Time(age)) if age.as_secs() > 0 => Ok(age),
         _ => Err("give a time such as 30d (s, min, h, d, w, mo, y)".into()),

@@ -3,7 +3,7 @@
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
-    ClientJoin, ErrorContent, JoinRoom, Position, Presence, Status, Welcome,
+    ClientJoin, ClusterStatus, ErrorContent, JoinRoom, Position, Presence, Welcome,
 };
 use crate::domain::{Content, Kind, Message, Secret, VectorClock};
 use crate::error::RequestError;
@@ -373,7 +373,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
     cluster.say(&alice, Message::of(Kind::Status, "").in_room("lobby"));
     let told = cluster.take(&alice);
     assert_eq!(codes(&told), ["STATUS"]);
-    let status: Status = told[0].content.parse().unwrap();
+    let status: ClusterStatus = told[0].content.parse().unwrap();
     assert_eq!((status.node.as_str(), status.state.as_str()), ("n1", "FOLLOWER"));
     assert_eq!(status.servers.len(), 3);
     assert_eq!(status.rooms.len(), 1);
@@ -383,7 +383,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
     );
     assert!(status.rooms[0].replicas.len() >= 2);
     cluster.say(&alice, Message::of(Kind::Status, "").in_room("nowhere"));
-    let none: Status = cluster.take(&alice)[0].content.parse().unwrap();
+    let none: ClusterStatus = cluster.take(&alice)[0].content.parse().unwrap();
     assert!(none.rooms.is_empty());
 }
 
@@ -392,7 +392,7 @@ fn a_server_that_takes_no_clients_says_why_in_its_status() {
     let mut cluster = TestCluster::default();
     let not_ready = |cluster: &mut TestCluster| {
         let (mut why, id) = (None, "n1".into());
-        cluster.step(&id, |node, step| why = node.status("", step).not_ready);
+        cluster.step(&id, |node, step| why = node.status_for_operator("", step).not_ready);
         why
     };
     cluster.start(config("n1", &["n2"], 1));

@@ -3,22 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-/// Phrases that a released command, page or server looks for in the answer of a server.
-const MATCHED_BY_RELEASES: [&str; 12] = [
-    "\"another change came after this request was made; try again\"",
-    "\"the leader changed before it answered; member list shows what came of it\"",
-    "is not connected to the leader",
-    "\"that site is still heard, here or through another site; remove it without --lost, which loses nothing\"",
-    "\"it has no --backup-to\"",
-    "\"this server was removed from the cluster and takes no clients",
-    "\"no majority: {}",
-    "start the right one with --recover",
-    "\"this needs version {major}.{minor}",
-    "\"the account {user} belongs to the site {home}{remedy}\"",
-    "\"; log in at {url}\"",
-    "your role, the access list or",
-];
-
 /// The refusals that a CHAT can meet. A refused scheduled message returns to its owner with the words of its refusal, so these are part
 /// of the replicated state, which must be equal on servers of different versions.
 const IN_THE_REPLICATED_STATE: [&str; 28] = [
@@ -52,10 +36,10 @@ const IN_THE_REPLICATED_STATE: [&str; 28] = [
     "this site was removed from the chat, and can only be read",
 ];
 
-/// The Rust source at `path`, without tests, and without the file that lists the words of older servers.
+/// The Rust source at `path`, without tests.
 fn source(path: &Path) -> String {
     let name = path.file_name().unwrap().to_string_lossy();
-    if name.contains("test") || path.ends_with("domain/refusal.rs") {
+    if name.contains("test") {
         String::new()
     } else if path.is_dir() {
         fs::read_dir(path).unwrap().map(|entry| source(&entry.unwrap().path())).collect()
@@ -73,11 +57,6 @@ fn assert_servers_say(phrases: impl IntoIterator<Item = String>) {
     let missing: Vec<String> =
         phrases.into_iter().filter(|phrase| !source.contains(phrase)).collect();
     assert!(missing.is_empty(), "these words have changed: {missing:#?}");
-}
-
-#[test]
-fn released_programs_find_the_phrases_that_they_match() {
-    assert_servers_say(MATCHED_BY_RELEASES.map(String::from));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Which messages are accepted from servers, operators and strangers if the cluster has a key. TLS decides who has it
 //! ([`network::tls`](crate::network::tls)).
 
-use crate::domain::content::{DiscoveryContent, MemberContent, Status};
+use crate::domain::content::{ClusterStatus, DiscoveryContent, MemberContent};
 use crate::domain::{Key, Kind, Message};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -152,6 +152,6 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
     cluster.take(&alice);
     let end = operator(&mut cluster, "n1");
     cluster.say(&end, Message::of(Kind::Status, ""));
-    let status: Status = cluster.take(&end)[0].content.parse().unwrap();
+    let status: ClusterStatus = cluster.take(&end)[0].content.parse().unwrap();
     assert_eq!((status.rooms[0].members.len(), status.hidden_rooms), (1, None));
 }

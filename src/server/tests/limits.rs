@@ -1,8 +1,8 @@
 //! Limits on the work that one client can cause (`limits`).
 
 use crate::domain::content::{
-    AccountContent, ClientJoin, Deletion, JoinRoom, Limit, Position, Profile, Rename, Role, Status,
-    StatusRequest, UsersRequest,
+    AccountContent, ClientJoin, ClusterStatus, Deletion, JoinRoom, Limit, Position, Profile,
+    Rename, Role, StatusRequest, UsersRequest,
 };
 use crate::domain::{Kind, Message, VectorClock};
 use crate::server::settings::ClientLimits;
@@ -44,7 +44,8 @@ fn nobody_makes_more_rooms_than_the_settings_allow() {
         assert_eq!(enter(&mut cluster, &bob, "d"), full, "the fourth one of all");
         assert_eq!(enter(&mut cluster, &bob, "a"), ["ACK"], "what is there is open to all");
         assert_eq!(enter(&mut cluster, &bob, "b"), full, "the third one that bob would be in");
-        let limits = cluster.step(&"n1".into(), |node, step| node.status("", step)).limits;
+        let limits =
+            cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step)).limits;
         let Limit { now, most, refused } = limits["rooms"];
         assert_eq!((now, most, refused), (3, 3, 3));
     }
@@ -271,12 +272,13 @@ fn long_texts_wait_for_those_before_them_and_short_ones_do_not() {
 }
 
 /// The answers to STATUS about `room_id`, or about all rooms, one for each page.
-fn pages(cluster: &mut TestCluster, client: &End, room_id: &str) -> Vec<Status> {
+fn pages(cluster: &mut TestCluster, client: &End, room_id: &str) -> Vec<ClusterStatus> {
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
         let ask = Message::of(Kind::Status, "").in_room(room_id);
         cluster.say(client, ask.with_content(&StatusRequest { after }));
-        let mut status: Status = cluster.take(client).pop().unwrap().content.parse().unwrap();
+        let mut status: ClusterStatus =
+            cluster.take(client).pop().unwrap().content.parse().unwrap();
         after = status.next.take();
         pages.push(status);
         if after.is_none() {
@@ -295,7 +297,7 @@ fn a_status_tells_of_all_members_in_pages() {
     }
     let alice = cluster.client("n1", "alice");
     let told = pages(&mut cluster, &alice, "lobby");
-    let count = |page: &Status| (page.rooms[0].members.len(), page.rooms[0].more_members);
+    let count = |page: &ClusterStatus| (page.rooms[0].members.len(), page.rooms[0].more_members);
     assert_eq!(told.iter().map(count).collect::<Vec<_>>(), [(500, 1), (1, 500)]);
     let mut found: Vec<&String> = told.iter().flat_map(|page| &page.rooms[0].members).collect();
     found.sort();

@@ -88,7 +88,7 @@ fn voters(list: &MemberList) -> Vec<String> {
 }
 
 fn waits_for(cluster: &mut TestCluster, id: &str) -> String {
-    let status = cluster.step(&id.into(), |node, step| node.status("", step));
+    let status = cluster.step(&id.into(), |node, step| node.status_for_operator("", step));
     status.order.and_then(|order| order.waits_for).unwrap_or_default()
 }
 
@@ -277,7 +277,8 @@ fn a_wiped_voter_is_shown_until_it_votes_again() {
     cluster.start(config);
     cluster.advance(4000);
     // The third server and the wiped one are no majority.
-    let status = cluster.step(&third.into(), |node, step| node.status("", step)).order.unwrap();
+    let status =
+        cluster.step(&third.into(), |node, step| node.status_for_operator("", step)).order.unwrap();
     assert_eq!(status.wiped, [NodeId::from(&*wiped)]);
     assert!(status.waits_for.unwrap().starts_with("no majority: 1 of 3 voters"));
     let list = list(&mut cluster, third);

@@ -15,16 +15,16 @@ mod limits;
 mod links;
 mod members;
 mod old_copies;
+mod old_rules;
 mod origin;
 mod plays;
 mod recovery;
 mod replicas;
 mod rooms;
 mod secrets;
-#[cfg(feature = "sites")]
 mod sites;
 mod strangers;
 mod tampered;
 mod work;
-#[cfg(all(feature = "acme", feature = "mail", feature = "push"))]
+#[cfg(all(feature = "acme", feature = "mail"))]
 mod workers;

@@ -355,6 +355,11 @@ fn the_rules_of_the_ring_hold_on_stage() {
 }
 
 #[test]
+fn a_server_that_is_cut_off_from_the_leader_sends_its_clients_away() {
+    play_all("cut_off");
+}
+
+#[test]
 fn the_scenarios_of_the_guide_go_as_told() {
     play_all("scenarios");
 }

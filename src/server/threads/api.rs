@@ -101,7 +101,6 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    #[cfg(feature = "slack")]
     fn room_named(&self, reader: &str, typed: &str) -> Option<String> {
         use crate::domain::content::resolve::Prefer;
         self.shell.step_in_turn(self.conn, |node, _| {
@@ -116,7 +115,6 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    #[cfg(feature = "slack")]
     fn is_member(&self, user: &str, room: &str) -> bool {
         self.shell.step_in_turn(self.conn, |node, _| {
             node.log_engine()
@@ -124,7 +122,6 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    #[cfg(feature = "slack")]
     fn title_of(&self, room: &str) -> (String, bool) {
         self.shell
             .step_in_turn(self.conn, |node, _| {
@@ -134,7 +131,6 @@ impl Server for ApiLink<'_> {
             .unwrap_or_default()
     }
 
-    #[cfg(feature = "slack")]
     fn message_with(&self, file: u64) -> Option<(String, u64)> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let (room, index) = node.log_engine()?.storage.files.file(file)?.message()?;
@@ -142,7 +138,6 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    #[cfg(feature = "slack")]
     fn sockets(&self) -> &crate::gateway::api::OpenSockets {
         &self.shell.sockets
     }
@@ -150,18 +145,6 @@ impl Server for ApiLink<'_> {
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String> {
         self.shell.step_in_turn(self.conn, |node, _| {
             Overview(&node.log_engine()?.storage).id_at_slack(named, name)
-        })
-    }
-
-    fn is_before_0_6(&self, name: &str, token: Option<TokenId>) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
-            node.log_engine().is_some_and(|engine| engine.storage.people.is_before_0_6(name, token))
-        })
-    }
-
-    fn may_predate_0_8(&self, name: &str, token: Option<TokenId>) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
-            node.log_engine().is_some_and(|engine| engine.storage.may_predate_0_8(name, token))
         })
     }
 

@@ -6,7 +6,6 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::{Shell, UNTIMED_MAX};
-#[cfg(feature = "web")]
 use crate::gateway::web::{Access, Served};
 use crate::network::tcp_connection::Party;
 use crate::network::{Batch, ConnId, Inbound, Received, TCPConnection};
@@ -26,7 +25,6 @@ impl Shell {
                 let reader = conn.clone();
                 let callback = move |received| match received {
                     Received::Batch(_) if is_for_irc => ControlFlow::Break(()),
-                    #[cfg(feature = "web")]
                     Received::Http => shell.serve_http(&reader, is_for_irc),
                     received => shell.received(&reader, received),
                 };
@@ -90,9 +88,7 @@ impl Shell {
                 flow
             }
             // Of accepted connections only, which have their own callback.
-            #[cfg(feature = "web")]
             Received::Http => ControlFlow::Break(()),
-            #[cfg(feature = "irc")]
             Received::Irc => self.serve_irc(conn),
             Received::Closed { reason } => {
                 self.step_in_turn(conn, |node, step| node.handle_closed(conn.id(), &reason, step));
@@ -117,7 +113,6 @@ impl Shell {
     }
 
     /// Serves a browser. If the connection becomes a WebSocket, the node treats it like a new connection.
-    #[cfg(feature = "web")]
     fn serve_http(
         self: &Arc<Self>,
         conn: &Arc<TCPConnection>,
@@ -130,12 +125,8 @@ impl Shell {
             true => Access::Irc,
             false => Access::Everything,
         };
-        #[cfg(feature = "replicated-log")]
         let link = self.api_link(conn);
-        #[cfg(feature = "replicated-log")]
         let server = link.as_ref().map(|link| link as _);
-        #[cfg(not(feature = "replicated-log"))]
-        let server = None;
         let served = self.web.serve_with(
             conn,
             access,
@@ -147,10 +138,7 @@ impl Shell {
         );
         match served {
             Served::Closed => return ControlFlow::Break(()),
-            #[cfg(feature = "irc")]
             Served::Irc => return self.serve_irc(conn),
-            #[cfg(not(feature = "irc"))]
-            Served::Irc => return ControlFlow::Break(()),
             Served::Messages => {}
         }
         self.step_in_turn(conn, |node, step| node.handle_join(id, conn.peer(), None, step));
@@ -216,8 +204,7 @@ impl Shell {
                 continue;
             }
             let is_request = !is_server && !matches!(frame, Inbound::Chat(_));
-            let process =
-                |node: &mut ServerNode| self.process_next(node, conn, (batch, *taken), step);
+            let process = |node: &mut ServerNode| node.process_next(conn, batch, *taken, step);
             let (count, flow) =
                 if is_request { timed(node, conn, step, process) } else { process(node) };
             if flow != Flow::Done {

@@ -33,7 +33,6 @@ impl Shell {
     }
 
     /// The body of `store`. SQL takes an unknown time, and neither an ACK nor a snapshot must wait for it.
-    #[cfg(feature = "replicated-log")]
     pub(super) fn run_store(self: &Arc<Self>) {
         if let Some(store) = &self.log.store {
             store.run(self.threads.stopped(), || self.step(|_, _| ()));

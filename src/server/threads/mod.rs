@@ -45,9 +45,7 @@ use parking_lot::{Condvar, Mutex};
 
 use crate::domain::Message;
 use crate::error::StartError;
-#[cfg(feature = "irc")]
 use crate::gateway::irc::IrcGateway;
-#[cfg(feature = "web")]
 use crate::gateway::web::WebGateway;
 use crate::network::listener::{accept_loop, wake_listener};
 use crate::network::tcp_connection::ConnectionSettings;
@@ -64,20 +62,15 @@ use stepping::StepCombiner;
 use tracing::Tracing;
 
 mod address;
-#[cfg(all(feature = "replicated-log", feature = "web"))]
 mod api;
 mod backlog;
 mod certificate;
 mod connections;
 mod discovery;
 mod elections;
-#[cfg(feature = "replicated-log")]
 mod engine_access;
-mod first;
-#[cfg(feature = "replicated-log")]
 mod hasher;
 mod health_check;
-#[cfg(feature = "irc")]
 mod irc;
 mod log_threads;
 mod reach;
@@ -170,13 +163,9 @@ pub(super) struct Shell {
     failures: Queue<String>,
     label: NodeLabel,
     trace: Tracing,
-    #[cfg(feature = "irc")]
     irc: IrcGateway,
-    #[cfg(feature = "web")]
     pub(super) web: WebGateway,
-    #[cfg(feature = "slack")]
     sockets: crate::gateway::api::OpenSockets,
-    #[cfg(all(feature = "replicated-log", feature = "web"))]
     pub(super) uploads: Mutex<Option<Arc<super::workers::files::Kept>>>,
 }
 
@@ -186,7 +175,6 @@ impl ServerNode {
         self.start_behind(outside, Vec::new(), None)
     }
 
-    #[cfg_attr(not(feature = "web"), expect(unused_variables, reason = "only HTTP has proxies"))]
     fn start_behind(
         mut self,
         outside: ServerIo,
@@ -207,12 +195,9 @@ impl ServerNode {
         let trace_threads = Threads::new(self.server_id.as_str());
         let trace = Tracing::start(&self.config, outside.trace, &trace_threads)
             .map_err(|error| no_thread(&error))?;
-        #[cfg(feature = "irc")]
         let irc = irc::gateway_of(&self.config);
-        #[cfg(feature = "web")]
         let tls = outside.connections.tls.clone();
         let cm = ConnectionManager::new(outside.connections, threads.clone());
-        #[cfg(feature = "web")]
         let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls())
             .with(&tls, proxies)
             .refusing_guests(self.config.admission != super::settings::Admission::Everyone);
@@ -231,13 +216,9 @@ impl ServerNode {
             failures: bounded(1),
             label: outside.label,
             trace,
-            #[cfg(feature = "irc")]
             irc,
-            #[cfg(feature = "web")]
             web,
-            #[cfg(feature = "slack")]
             sockets: crate::gateway::api::OpenSockets::default(),
-            #[cfg(all(feature = "replicated-log", feature = "web"))]
             uploads: Mutex::default(),
         });
         let irc_address = outside.irc_listener.as_ref().map(local_address).transpose()?;
@@ -294,7 +275,7 @@ impl RunningServer {
     }
 
     /// Reads or steps the node under its lock.
-    pub fn with_node<R>(&self, look: impl FnOnce(&mut ServerNode, &Step) -> R) -> R {
+    pub(crate) fn with_node<R>(&self, look: impl FnOnce(&mut ServerNode, &Step) -> R) -> R {
         self.shell.step(look)
     }
 
@@ -312,7 +293,6 @@ impl RunningServer {
     /// Stops everything in order. See the module documentation.
     pub fn stop(self) {
         let Self { shell, threads, log_threads, trace_threads, address, irc_address } = self;
-        #[cfg(feature = "slack")]
         shell.sockets.end_all();
         shell.hand_over();
         shell.drain();
@@ -354,7 +334,6 @@ impl RunningServer {
         #[cfg(feature = "deadlock-detection")]
         spawn("deadlock-watch", watch_for_deadlocks)?;
         spawn("log-reader", Shell::read_log)?;
-        #[cfg(feature = "replicated-log")]
         if shell.node.lock().log_engine().is_some() {
             super::workers::start(shell, data, self.address)?;
         }
@@ -395,7 +374,6 @@ impl RunningServer {
         if checks_health {
             spawn("health-check", Shell::monitor_nodes)?;
         }
-        #[cfg(feature = "replicated-log")]
         if shell.node.lock().log_engine().is_some() {
             spawn("store", Shell::run_store)?;
             for number in 1..=hasher::count() {

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::*;
-use crate::client::{ChatClient, ClientSettings, Event, Password, Question, ask_accounts};
+use crate::client::{ChatClient, ClientEvent, ClientSettings, Operator, Password, Question};
 use crate::domain::NodeId;
-use crate::domain::content::{AccountContent, Role, Status, TimeState};
+use crate::domain::content::{AccountContent, ClusterStatus, Role, TimeState};
 use crate::network::Batch;
 use crate::network::listener::bind_listener;
 use crate::server::core::health_checks::{Failover, HealthTiming};
@@ -64,13 +64,17 @@ fn server_in(
     node.start(outside).unwrap()
 }
 
-fn status(server: &RunningServer) -> Status {
-    server.with_node(|node, step| node.status("", step))
+fn status(server: &RunningServer) -> ClusterStatus {
+    server.with_node(|node, step| node.status_for_operator("", step))
 }
 
 /// Waits until `found` returns a value for the status, and returns that value.
 #[expect(clippy::disallowed_methods, reason = "a test waits in real time")]
-fn wait_until<T>(server: &RunningServer, what: &str, found: impl Fn(&Status) -> Option<T>) -> T {
+fn wait_until<T>(
+    server: &RunningServer,
+    what: &str,
+    found: impl Fn(&ClusterStatus) -> Option<T>,
+) -> T {
     let deadline = Instant::now() + LONG;
     loop {
         let status = status(server);
@@ -82,7 +86,7 @@ fn wait_until<T>(server: &RunningServer, what: &str, found: impl Fn(&Status) -> 
     }
 }
 
-fn healthy(status: &Status, id: &str) -> Option<bool> {
+fn healthy(status: &ClusterStatus, id: &str) -> Option<bool> {
     status.servers.iter().find(|server| server.id == id.into())?.healthy
 }
 
@@ -188,7 +192,8 @@ fn passwords_are_checked_by_threads_of_their_own() {
     });
     let add = |name: &str, password| {
         let add = add_account(name, password, Role::Member);
-        let answer = ask_accounts(&server.address().to_string(), &add, None).unwrap();
+        let answer =
+            Operator::default().accounts(&server.address().to_string(), &add, None).unwrap();
         assert_eq!(answer, AccountContent::Done);
     };
     add("alice", "sesame");
@@ -197,7 +202,7 @@ fn passwords_are_checked_by_threads_of_their_own() {
     let id = alice.send_message("hello", "lobby").unwrap();
     assert!(alice.wait_acknowledged(LONG));
     alice.ask(Question::Delete("lobby".into(), id));
-    while !matches!(alice.events().recv_timeout(LONG).unwrap(), Event::Deleted { .. }) {}
+    while !matches!(alice.events().recv_timeout(LONG).unwrap(), ClientEvent::Deleted { .. }) {}
     // The connection breaks, and the session resumes with its token.
     server.connection_manager().client(&alice.client_id()).unwrap().close();
     alice.send_message("again", "lobby").unwrap();

@@ -8,7 +8,6 @@ use crate::server::settings::NodeConfig;
 use crate::system::threads::Threads;
 use crate::trace::event::{FORMAT, Run};
 use crate::trace::live::Outputs;
-#[cfg(feature = "web")]
 use crate::trace::live::{Present, Watch};
 use crate::trace::network::Traced;
 use crate::trace::{TraceFile, Tracer};
@@ -18,7 +17,6 @@ use crate::trace::{TraceFile, Tracer};
 pub(super) struct Tracing {
     tracer: Tracer,
     outputs: Outputs,
-    #[cfg(feature = "web")]
     run: Run,
     started: Instant,
     started_us: u64,
@@ -50,14 +48,7 @@ impl Tracing {
         };
         let (id, life) = (&config.server_id, &config.incarnation);
         let tracer = Tracer::new(id, life, run.clone(), started_us, Box::new(outputs.clone()));
-        Ok(Self {
-            tracer,
-            outputs,
-            #[cfg(feature = "web")]
-            run,
-            started: Instant::now(),
-            started_us,
-        })
+        Ok(Self { tracer, outputs, run, started: Instant::now(), started_us })
     }
 
     /// This trace, while there is anybody to record for. It can change only during a step, or end.
@@ -83,7 +74,6 @@ impl Tracing {
     }
 
     /// Lets one more page watch, perhaps of a stranger. Call it within a step of `node` at `now`. `None` when there are enough pages.
-    #[cfg(feature = "web")]
     pub(super) fn watch(
         &self,
         node: &ServerNode,

@@ -22,27 +22,21 @@ use std::sync::Arc;
 
 use super::threads::Shell;
 
-#[cfg(any(feature = "previews", feature = "push"))]
 mod addresses;
-#[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
 mod carrier;
 #[cfg(feature = "acme")]
 pub(crate) mod certificates;
-#[cfg(feature = "web")]
 pub(super) mod files;
-#[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
 pub(super) mod leader;
 #[cfg(feature = "mail")]
 pub(crate) mod mail;
 mod planner;
 #[cfg(feature = "previews")]
 pub(crate) mod previews;
-#[cfg(feature = "push")]
 pub(super) mod push;
 #[cfg(feature = "search")]
 mod search;
 mod settings;
-#[cfg(feature = "oidc")]
 pub(crate) mod sign_on;
 
 /// Starts the jobs. The design must have a replicated log. `data` is the data folder, and the server listens at `address`.
@@ -51,7 +45,6 @@ pub(super) fn start(
     data: Option<&Path>,
     address: SocketAddr,
 ) -> io::Result<()> {
-    #[cfg(feature = "push")]
     push::start(shell)?;
     #[cfg(feature = "mail")]
     carrier::start::<mail::Mailer, mail::Smtp>(shell, "mail")?;
@@ -59,7 +52,6 @@ pub(super) fn start(
     certificates::start(shell)?;
     #[cfg(feature = "search")]
     data.map_or(Ok(()), |data| search::start(shell, data))?;
-    #[cfg(feature = "web")]
     data.map_or(Ok(()), |data| files::start(shell, data))?;
     #[cfg(feature = "previews")]
     previews::start(shell)?;

@@ -36,7 +36,6 @@ pub(super) fn start(shell: &Arc<Shell>) -> io::Result<()> {
                 switcher.shell.fail(format!("cannot start a thread: {error}"));
             }
         }
-        #[cfg(feature = "web")]
         switcher.shell.kept().inspect(|it| it.retire());
     })
 }
@@ -49,7 +48,6 @@ fn noted<T: Default>(made: Result<T, String>, values: Values) -> (T, InUse) {
 }
 
 /// When each backup of `chat` in `stores` began.
-#[cfg(feature = "web")]
 fn ranked_backups(
     stores: &crate::storage::objects::Stores,
     chat: Option<crate::domain::ClusterId>,
@@ -74,7 +72,6 @@ impl Switcher {
             });
             (settings.new_for_provider(), stores, core.settings.chat_url.clone(), trial)
         });
-        #[cfg(all(feature = "web", feature = "tls"))]
         url.inspect(|it| self.shell.web.certify(it));
         if let Some(values) = provider {
             let (provider, in_use) = noted(self.outside.provider(&values), values);
@@ -82,13 +79,11 @@ impl Switcher {
                 core.settings.provider = provider;
                 (engine.services.sign_on.jobs, engine.services.sign_on.problem) = (None, None);
             });
-            #[cfg(feature = "oidc")]
             super::sign_on::start(&self.shell)?;
             self.shell.with_engine(|engine, _| engine.services.settings.provider = in_use);
         }
         if let Some(values) = stores {
             let (stores, in_use) = noted(self.outside.stores(&values), values);
-            #[cfg(feature = "web")]
             super::files::switch(&self.shell, stores)?;
             self.shell.with_engine(|engine, _| engine.services.settings.stores = in_use);
         }
@@ -112,7 +107,6 @@ impl Switcher {
             && let Some(settings) = self.outside.provider(values)?
             && changes.iter().any(|it| it.ends_with("-issuer"))
         {
-            #[cfg(feature = "oidc")]
             {
                 let outbound = self.shell.with_engine(|_, core| core.settings.outbound.clone());
                 let provider = super::sign_on::oidc::Provider::new(settings, &outbound);
@@ -122,7 +116,6 @@ impl Switcher {
         }
         if backups_of.is_some() || changes.iter().any(|it| is_of_stores(it)) {
             let stores = self.outside.stores(values)?;
-            #[cfg(feature = "web")]
             if let Some(kept) = self.shell.kept() {
                 let doubts = kept.try_out(&self.shell, &stores, changes)?;
                 return Ok(Tried { doubts, backups: ranked_backups(&stores, *backups_of)? });

@@ -105,7 +105,7 @@ impl Database {
     }
 
     /// Opens the file in `folder`. Creates both if they are missing.
-    pub fn open_or_create(folder: &Path) -> Result<Self, StoreError> {
+    pub(crate) fn open_or_create(folder: &Path) -> Result<Self, StoreError> {
         if !Self::exists(folder)? {
             segment::create_folder(folder)?;
             create(folder)?;

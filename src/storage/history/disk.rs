@@ -24,7 +24,7 @@ type Queue<T> = (Sender<T>, Receiver<T>);
 
 /// The store in a data folder.
 #[derive(Debug)]
-pub struct DiskStore {
+pub(crate) struct DiskStore {
     data_folder: PathBuf,
     /// To write `node.json` with another format.
     owner: (Identity, Seal),
@@ -50,7 +50,7 @@ impl DiskStore {
     }
 
     /// The body of the thread `store`: does the jobs, and calls `on_done` after each, until `stop` is signalled.
-    pub fn run(&self, stop: &Receiver<()>, on_done: impl FnMut()) {
+    pub(crate) fn run(&self, stop: &Receiver<()>, on_done: impl FnMut()) {
         let folder = self.data_folder.join(HISTORY);
         let mut worker = Worker { store: self, folder, db: None, stop, on_done };
         while let Some(job) = select_biased! {
@@ -170,11 +170,11 @@ log::warn!("cannot use the store {}: {error}; check its owner, its permissions a
 
 /// Reads the blocks of a data folder, each with a connection of its own. So it holds no lock between two blocks, and notices a new file.
 #[derive(Debug)]
-pub struct DiskSource(PathBuf);
+pub(crate) struct DiskSource(PathBuf);
 
 impl DiskSource {
     /// The blocks of the data folder at `path`.
-    pub fn new(path: &Path) -> Self {
+    pub(super) fn new(path: &Path) -> Self {
         Self(path.join(HISTORY))
     }
 }

@@ -35,7 +35,7 @@ impl MemoryStore {
     }
 
     /// Whether an answer is queued.
-    pub fn has_done(&self) -> bool {
+    pub(crate) fn has_done(&self) -> bool {
         !self.0.lock().done.is_empty()
     }
 

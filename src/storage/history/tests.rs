@@ -139,7 +139,7 @@ fn the_first_block_raises_the_format_of_the_folder() {
         store.ask(Job::Write(one.to_vec()));
     });
     assert_eq!(Identity::read(folder.path()).unwrap().unwrap().format, Some(2));
-    assert_eq!(DiskSource::new(folder.path()).get(one[0].id()).as_ref(), one.first());
+    assert_eq!(disk::DiskSource::new(folder.path()).get(one[0].id()).as_ref(), one.first());
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::bench::links::Links;
 use crate::bench::load::{self, Finish, Outcome, Pace, Plan};
 use crate::bench::target::{NO_ROOM, Target};
 use crate::bench::watch::{Halt, Watch};
-use roundtable::client::query_status_of_room;
+use roundtable::client::fetch_status_of_room;
 
 pub(super) const COLUMNS: [Column; 7] = [
     Column::plain("ready_ms", "READY ms"),
@@ -188,7 +188,7 @@ fn start_again(target: &mut Target) -> Result<Start, Halt> {
     cluster.server(0).start().map_err(cannot)?;
     let mut read = None;
     loop {
-        if let Ok(status) = query_status_of_room(&address, NO_ROOM, None) {
+        if let Ok(status) = fetch_status_of_room(&address, NO_ROOM, None) {
             let read = *read.get_or_insert(began.elapsed());
             if status.not_ready.is_none() {
                 return Ok(Start { read, ready: began.elapsed() });

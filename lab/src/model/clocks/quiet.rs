@@ -42,10 +42,6 @@ impl Quiet {
 impl Player {
     /// Makes `weekday` wholly quiet. On the others, the present time of day is quiet only in winter.
     pub(super) fn set_quiet_days(&mut self, weekday: usize) -> Checked<Ending> {
-        // A jump before the rules of 0.8 makes mails wait for a day of running time, which the judge does not count.
-        if self.is_finished_amid_jump || !self.clients.has_finished_upgrade(0)?.0 {
-            return Ok(Ending::Avoided);
-        }
         if self.quiet.is_none() {
             self.invite_reader()?;
         }

@@ -54,7 +54,7 @@ pub(super) fn add_steps(steps: &mut Vec<Step>, rng: &mut Rng) {
     if rng.bool() {
         let (at, repeat) = (rng.usize(..=steps.len() / 2), Step::Repeat(rng.u64(4..24)));
         let quiet = Step::QuietDays(rng.usize(..7));
-        steps.splice(at..at, [repeat, Step::FinishUpgrade, repeat, quiet]);
+        steps.splice(at..at, [repeat, quiet]);
         for day in [SUMMER.start, SUMMER.end] {
             let pass = Step::Time(TimeStep::Synchronise(1));
             steps.extend([Step::SynchroniseUntil(day - 2), quiet, pass, pass, pass]);
@@ -65,7 +65,7 @@ pub(super) fn add_steps(steps: &mut Vec<Step>, rng: &mut Rng) {
 impl Player {
     /// Sets the message for its first time by the servers' clock, as the page does.
     pub(super) fn repeat_at(&mut self, hour: u64) -> Checked<Ending> {
-        if self.repeating.is_some() || !self.clients.has_finished_upgrade(0)?.0 {
+        if self.repeating.is_some() {
             return Ok(Ending::Avoided);
         }
         let repeat = json!({"weekdays": [1, 2, 3, 4, 5, 6, 7], "minute": hour * 60, "zone": "Europe/Berlin"});

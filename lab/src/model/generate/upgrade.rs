@@ -8,7 +8,7 @@ use crate::model::chat::rules::Verdict;
 use crate::model::settings::CHOICES;
 use crate::model::situation::Situation;
 use crate::model::story::{Action, Event, EventKind, Stage, Story};
-use crate::model::upgrade::{ReleaseStep, TRIAL_DAYS};
+use crate::model::upgrade::{HAS_TRIAL, ReleaseStep, TRIAL_DAYS};
 use crate::sim::plan::stream;
 
 /// The ages of a room, beside a `retain` of 3650 days. None of them ends within a history.
@@ -61,7 +61,7 @@ pub(crate) fn draw_trial(seed: u64) -> Story {
     }
     actions.extend([ReleaseStep::GoBack, ReleaseStep::Upgrade].map(release));
     actions.extend([Action::Event(Event::FinishUpgrade(0)), keep_room(0, Some("forever"))]);
-    actions.push(release(ReleaseStep::TryToGoBack));
+    actions.extend(HAS_TRIAL.then(|| release(ReleaseStep::TryToGoBack)));
     Story { stage: Stage::Torture, seed, actions }
 }
 

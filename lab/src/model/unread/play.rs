@@ -85,7 +85,6 @@ impl Player {
         self.clients.await_recovery()?;
         (1..self.sites).try_for_each(|site| self.clients.link(site))?;
         self.clients.pause(SETTLING)?;
-        self.clients.finish_upgrade(0)?;
         for (name, site) in PEOPLE {
             self.clients.add_account(name, Role::Member, site % self.sites)?;
         }

@@ -65,8 +65,7 @@ impl Clocks {
 
 /// The last index that `engine` has dropped.
 fn last_dropped(engine: &LogEngine) -> u64 {
-    let rooms = engine.storage.rooms().filter_map(|room_id| engine.storage.room(room_id));
-    rooms.map(roundtable::server::chat_state::Room::forgotten).max().unwrap_or(0)
+    engine.storage.rooms().map(|room_id| engine.storage.forgotten_in(room_id)).max().unwrap_or(0)
 }
 
 impl World {

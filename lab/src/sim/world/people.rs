@@ -8,9 +8,9 @@ use super::super::links::Packet;
 use super::super::person::{Line, Stay};
 use super::super::plan::chance;
 use super::{Stage, World, instant};
-use roundtable::client::event::Event as Told;
+use roundtable::client::ClientEvent as Told;
 use roundtable::client::keeper::{LASTED, TICK_INTERVAL, WELCOME_TIMEOUT};
-use roundtable::client::session::{Next, Question, Session, Step};
+use roundtable::client::session::{Effects, Next, Question, Session};
 use roundtable::domain::content::JoinRoom;
 use roundtable::domain::{Frame, Message, MessageType, NodeId};
 
@@ -24,7 +24,7 @@ const AHEAD_MAX: usize = 20;
 
 impl World {
     /// Steps the session of `host`, and performs its requests.
-    fn session(&mut self, host: Host, body: impl FnOnce(&mut Session) -> Step) {
+    fn session(&mut self, host: Host, body: impl FnOnce(&mut Session) -> Effects) {
         let person = self.person(host);
         let was_online = person.session.is_online();
         let mut step = body(&mut person.session);
@@ -239,7 +239,7 @@ impl World {
 
     /// Sends STATUS.
     pub(super) fn ask_status(&mut self, host: Host) {
-        self.session(host, |session| session.ask(Question::Status));
+        self.session(host, |session| session.put_question(Question::Status));
     }
 
     // ------------------------------------------------------------ the keeper
@@ -277,7 +277,7 @@ impl World {
         self.person(host).line = Line::Up(conn);
         self.members.resuming.remove(&host);
         let now = instant(self.agenda.now());
-        self.session(host, |session| session.connected(address, now));
+        self.session(host, |session| session.on_connected(address, now));
     }
 
     pub(super) fn person_unreachable(&mut self, host: Host, attempt: u64, address: &str) {
@@ -293,13 +293,13 @@ impl World {
     pub(super) fn welcome_overdue(&mut self, host: Host, attempt: u64) {
         let person = self.person(host);
         if person.attempt == attempt && !person.session.is_online() && person.conn().is_some() {
-            self.session(host, |session| session.move_on("no answer to CLIENT_JOIN"));
+            self.session(host, |session| session.change_server("no answer to CLIENT_JOIN"));
         }
     }
 
     pub(super) fn client_tick(&mut self, host: Host) {
         let now = instant(self.agenda.now());
-        self.session(host, |session| session.tick(now));
+        self.session(host, |session| session.on_tick(now));
         let pause = u64::try_from(TICK_INTERVAL.as_micros()).unwrap_or(SECOND);
         self.agenda.after(pause, Event::ClientTick { host });
     }
@@ -328,7 +328,7 @@ impl World {
         }
         self.receives_for_drafts(host, &msg);
         let now = instant(self.agenda.now());
-        self.session(host, |session| session.receive(&msg, now));
+        self.session(host, |session| session.on_message(&msg, now));
     }
 
     /// Handles a lost connection.
@@ -338,7 +338,7 @@ impl World {
             return;
         }
         person.line = Line::Down;
-        let events = person.session.lost(why);
+        let events = person.session.on_lost(why);
         self.told(host, events);
         self.try_later(host);
     }
@@ -404,14 +404,14 @@ impl World {
     fn leave_room(&mut self, host: Host, room: &str) {
         self.person(host).rooms.insert(room.into(), Stay::Leaving);
         self.record(host, Act::Left { room: room.into() });
-        self.session(host, |session| session.leave_room(room));
+        self.session(host, |session| session.exit_room(room));
     }
 
     /// Enters `room`, and asks for `history` messages.
     pub(super) fn enter(&mut self, host: Host, room: &str, history: u32) {
         self.person(host).rooms.insert(room.into(), Stay::In);
         self.record(host, Act::Entered { room: room.into(), all: history == u32::MAX });
-        self.session(host, |session| session.join_room(room, Some(history)));
+        self.session(host, |session| session.enter_room(room, Some(history)));
     }
 
     /// Reads a room again: with HISTORY, by leaving and entering it, or with a new session at another server.
@@ -422,7 +422,7 @@ impl World {
         let history = if person.rng.bool() { u32::MAX } else { person.rng.u32(0..10) };
         let room = person.some_room();
         if person.rng.u32(0..3) == 0 {
-            self.session(host, |session| session.ask(Question::Since(room, 0, None)));
+            self.session(host, |session| session.put_question(Question::Since(room, 0, None)));
         } else if moves {
             person.addresses.rotate_left(1);
             self.count("room read elsewhere");
@@ -451,7 +451,7 @@ impl World {
         person.wrote += 1;
         let text = format!("{}-{}", person.user, person.wrote);
         self.record(host, Act::Wrote { room: room.into(), text: text.clone() });
-        self.session(host, |session| session.send_message(&text, room, now).1);
+        self.session(host, |session| session.say(&text, room, now).1);
         // The message's id is known only now. The acknowledgement cannot come before the next event.
         let person = self.person(host);
         let id = person.session.outstanding().iter().find(|chat| chat.text == text);
@@ -471,7 +471,7 @@ impl World {
     pub(super) fn end_session(&mut self, host: Host, how: u32) {
         if how == 0 {
             self.count("client quit");
-            self.session(host, Session::leave);
+            self.session(host, Session::quit);
             self.hang_up(host);
         } else if let Some(conn) = self.person(host).conn() {
             self.count("client crash");

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use std::{env, fs, io};
 
 use crossbeam_channel::Receiver;
-use roundtable::client::query_status;
+use roundtable::client::fetch_status;
 use roundtable::config::key_file::{create_key, given_key};
 use roundtable::network::tls::ClientTls;
 use rustix::process::Signal;
@@ -179,7 +179,7 @@ impl Operator {
     }
 
     pub(super) fn has_leader(&self) -> bool {
-        let leader = |it: &Server| query_status(&it.address.to_string(), "", None).ok()?.leader;
+        let leader = |it: &Server| fetch_status(&it.address.to_string(), "", None).ok()?.leader;
         process::agreed_leader(self.cluster.servers.iter().map(leader)).is_some()
     }
 

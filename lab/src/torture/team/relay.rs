@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use roundtable::threads::Threads;
+use roundtable::system::threads::Threads;
 
 use crate::model::story::StoreRequest;
 

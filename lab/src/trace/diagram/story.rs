@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{Drawer, Moment, Stretch, milliseconds};
 use roundtable::domain::ids::natural_cmp;
+use roundtable::domain::visible::visible;
 use roundtable::trace::event::{Kind, TraceEvent};
-use roundtable::visible::visible;
 
 /// Servers that do the same within this time are combined, if nothing else happened in between.
 const CROWD_US: u64 = 1_000_000;

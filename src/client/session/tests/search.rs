@@ -24,7 +24,7 @@ fn page_for(request: &Message) -> Message {
 fn a_search_is_repeated_until_a_server_answers() {
     let mut play = Play::new();
     assert_eq!(play.session.search(query("tea")).send, []);
-    assert!(play.online("a:1").send[0].is_search());
+    assert!(play.online("a:1").send[0].kind() == Kind::Search);
     play.lose();
     let second = play.online("b:1").send.remove(0);
     let step = play.refuse(&second.message_id, "NOT_READY", true);

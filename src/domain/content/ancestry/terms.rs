@@ -38,6 +38,11 @@ impl TermEnds {
         }
     }
 
+    /// The last index of the term with this `counter`.
+    pub(crate) fn end_of(&self, counter: u64) -> Option<Index> {
+        self.find(counter).map(|(_, end)| end)
+    }
+
     /// The leader and the last index of the term with this `counter`.
     fn find(&self, counter: u64) -> Option<(&Incarnation, Index)> {
         let (_, leader, end) = self.0.iter().rfind(|(own, ..)| *own == counter)?;

@@ -125,9 +125,10 @@ const HARD_TEXTS: [&str; 7] = [
 /// On the Saturday before summer time begins, at noon.
 fn read(text: &str) -> Result<(String, &str), String> {
     let zone = jiff::tz::TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-    let now = jiff::civil::date(2027, 3, 27).at(12, 0, 0, 0).to_zoned(zone.clone()).unwrap();
+    let now =
+        jiff::civil::date(2027, 3, 27).at(12, 0, 0, 0).to_zoned_datetime(zone.clone()).unwrap();
     let (ms, rest) = leading(text, &now)?;
-    let then = jiff::Timestamp::from_millisecond(ms.cast_signed()).unwrap().to_zoned(zone);
+    let then = jiff::Timestamp::from_millisecond(ms.cast_signed()).unwrap().to_zoned_datetime(zone);
     Ok((then.strftime("%d %H:%M").to_string(), rest))
 }
 
@@ -175,7 +176,7 @@ fn a_colon_ends_the_time_before_any_text() {
 #[test]
 fn the_hour_that_occurs_twice_means_its_first_time() {
     let zone = jiff::tz::TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-    let now = jiff::civil::date(2027, 3, 27).at(12, 0, 0, 0).to_zoned(zone).unwrap();
+    let now = jiff::civil::date(2027, 3, 27).at(12, 0, 0, 0).to_zoned_datetime(zone).unwrap();
     let first: jiff::Timestamp = "2027-10-31T02:30+02:00".parse().unwrap();
     assert_eq!(
         leading("2027-10-31 02:30 tea", &now),

@@ -22,9 +22,7 @@ impl Method<'_, '_> {
     /// The message in the arguments, whose text is in `field`. Only a message that `is_stored` can have controls.
     pub(super) fn message(&mut self, field: &str, is_stored: bool) -> Outcome<BotMessage> {
         let seats = self.bot.client.seats;
-        let mut message = self
-            .ids
-            .draft(seats, (&self.args, field), is_stored, |request| self.bot.ask(request))?;
+        let mut message = self.ids.convert(seats, &self.args, field, is_stored)?;
         self.warnings.append(&mut message.warnings);
         Ok(message)
     }

@@ -373,7 +373,7 @@ impl Socket<'_, '_> {
         let (args, seats) = (Arguments::from(payload), self.feed.client.seats);
         let public = responses::is_public(&args);
         let message =
-            self.ids.draft(seats, (&args, "text"), public, |request| self.feed.ask(request))?;
+            self.ids.convert(seats, &args, "text", public)?;
         Ok(Reply { text: message.text, public, replaces: false, panel: message.panel })
     }
 

@@ -7,10 +7,8 @@ use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, ts};
 use super::mrkdwn::{escaped, of_markdown};
 use crate::domain::content::Update;
-use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::{ChatText, Kind, Message, TextKind};
-use crate::gateway::api::bot::content_of;
-use crate::gateway::api::{ApiError, Seats};
+use crate::domain::{ChatText, Message, TextKind};
+use crate::gateway::api::Seats;
 use crate::gateway::slack_text::bot_message::BotMessage;
 use crate::gateway::slack_text::{Imported, slack_name};
 
@@ -77,7 +75,7 @@ impl Ids<'_> {
     }
 
     /// The message for the argument `field`, and for `blocks` and `attachments`.
-    fn convert(
+    pub(super) fn convert(
         &self,
         seats: &Seats,
         args: &Arguments,
@@ -109,27 +107,6 @@ impl Ids<'_> {
         }
         let ignored = IGNORED.iter().filter(|name| args.text(name).is_some());
         message.warnings.extend(ignored.map(|name| format!("ignored_{name}")));
-        Ok(message)
-    }
-
-    /// The same with controls, if the message `is_stored` and all servers can store them. `ask` sends a request to the server.
-    pub(super) fn draft(
-        &self,
-        seats: &Seats,
-        (args, field): (&Arguments, &str),
-        is_stored: bool,
-        ask: impl FnOnce(Message) -> Result<Message, ApiError>,
-    ) -> Outcome<BotMessage> {
-        let message = self.convert(seats, args, field, is_stored)?;
-        if message.panel.is_some() {
-            let home: HomeAnswer = content_of(&ask(
-                Message::of(Kind::Home, "").with_content(&HomeRequest::default())
-            )?)?;
-            // Quotations and controls have come with the same version.
-            if !home.has_quotations {
-                return self.convert(seats, args, field, false);
-            }
-        }
         Ok(message)
     }
 }

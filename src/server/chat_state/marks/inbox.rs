@@ -7,29 +7,22 @@
 use std::collections::BTreeSet;
 
 use super::Marks;
-use crate::domain::content::controls::Revision;
 use crate::domain::content::{InboxItem, Notify, ReadThread, Reason};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::{Index, Message};
+use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7, V0_9};
-use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
 const ITEMS_MAX: usize = 200;
 
 impl Marks {
-    /// Whether version 0.3 may fill the inboxes otherwise for `edit`.
-    pub(crate) fn changes_mentions(&self, people: &People, edit: &Revision) -> bool {
-        !people.accounts().is_empty()
-            && (edit.text.contains(['@', '＠']) || !self.items_at(edit.index).is_empty())
-    }
-
     /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
     fn withdraw_mentions(&mut self, index: Index, names: &[String]) {
         for (user, at) in self.items_at(index).into_iter().filter(|it| !names.contains(&it.0)) {
@@ -95,7 +88,6 @@ impl Marks {
     }
 
     /// The accounts whose inbox has the message at `index` as read.
-    #[cfg(feature = "sites")]
     pub(crate) fn readers_of_item(&self, index: Index) -> Vec<String> {
         let items = self.items_at(index).into_iter();
         items.filter(|(user, at)| self.inbox(user)[*at].is_read).map(|(user, _)| user).collect()

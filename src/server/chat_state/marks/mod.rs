@@ -88,13 +88,11 @@ impl Marks {
     }
 
     /// Takes the accounts whose rooms other sites are not told of yet.
-    #[cfg(feature = "sites")]
     pub(super) fn take_moved(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.moved)
     }
 
     /// Other sites must be told anew of the followers of `room_id`.
-    #[cfg(feature = "sites")]
     pub(super) fn note_moved(&mut self, room_id: &str) {
         self.moved.extend(self.followers_of(room_id).clone());
     }

@@ -11,11 +11,11 @@ use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::SharedTable;
 
 /// The room of the marker that says until when a user's clients without positions have received messages.
-pub const ALL_ROOMS: &str = "";
+pub(crate) const ALL_ROOMS: &str = "";
 
 /// What a user has told others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UserNotes {
+pub(crate) struct UserNotes {
     /// Why the user is away; empty if that is not so.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub away: String,

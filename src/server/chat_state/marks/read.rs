@@ -61,7 +61,6 @@ impl Marks {
     }
 
     /// All markers of `user`, by room.
-    #[cfg_attr(not(feature = "sites"), expect(dead_code, reason = "only a move needs them all"))]
     pub(crate) fn read_markers(&self, user: &str) -> BTreeMap<String, ReadPosition> {
         let rooms = self.user_notes(user).into_iter().flat_map(|notes| notes.read.keys());
         rooms.filter_map(|room| Some((room.clone(), self.read_marker(user, room)?))).collect()

@@ -1,7 +1,7 @@
 //! What a message means for its writer's unread messages.
 //!
 //! A client that sends no READ has seen a room when it writes there. A client that reports what it has shown ends the id of each CHAT
-//! with [`KEEPS_UNREAD`]. Unlike a tag, an id is opaque to readers and to earlier servers, and it reaches the writer's site unchanged.
+//! with [`KEEPS_UNREAD`]. Unlike a tag, an id is opaque to readers , and it reaches the writer's site unchanged.
 
 use std::sync::Arc;
 
@@ -19,24 +19,7 @@ pub(crate) fn keeps_unread(chat: &Message) -> bool {
     chat.message_id.ends_with(KEEPS_UNREAD)
 }
 
-impl Overview<'_> {
-    /// Whether the rules before 0.8 would let `chat` mark something as read against its writer's wish.
-    pub(crate) fn would_mark_unseen(self, chat: &Message) -> bool {
-        let (state, user, room_id) = (self.0, &*chat.sender_id, &*chat.room_id);
-        if !keeps_unread(chat) || !state.people.has_account(user) || !state.sites.has_inbox_of(user)
-        {
-            return false;
-        }
-        let followed = state.marks.followed(user, room_id);
-        let since = followed.map(|followed| followed.since).or(partners(room_id).map(|_| 0));
-        let has_later = since.zip(state.messages.summary(room_id)).is_some_and(|(since, room)| {
-            since < room.last && state.marks.read_until(user, room_id) < room.last_ms
-        });
-        has_later
-            || followed.is_some_and(|followed| followed.unread_from.is_some())
-            || state.marks.inbox(user).iter().any(|item| !item.is_read && item.room_id == room_id)
-    }
-}
+impl Overview<'_> {}
 
 impl MarkEditor<'_> {
     /// The writer of `chat` has seen the earlier messages if it `is_in_room`, and the earlier replies to `root`, unless it says otherwise.

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::details::Details;
+use crate::domain::Index;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Message};
 use crate::server::chat_state::store::{MessageStore, Needs};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_9};
 use crate::server::chat_state::{Change, Effect, MessageEditor};
@@ -14,7 +14,7 @@ use crate::server::chat_state::{Change, Effect, MessageEditor};
 /// The id of a FORGET or ERASE that gets a record in the audit trail. The entries of older leaders have no id, and no record.
 pub(crate) const RETENTION_ID: &str = "retention";
 
-/// FORGET. The released [`Forget`] has no field for the rooms that keep their messages longer than the chat.
+/// FORGET. [`Forget`] has no field for the rooms that keep their messages longer than the chat.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Forgetting {
     #[serde(flatten)]
@@ -22,11 +22,6 @@ pub(crate) struct Forgetting {
     /// Under the rules of version 0.9: those rooms. The entry names them, because a machine's flags are not replicated.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) spared: BTreeSet<String>,
-}
-
-/// The old messages that `entry` drops, and their room; no room means all rooms.
-pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
-    Change::of(entry).dropped(&entry.room_id)
 }
 
 impl Change {

@@ -30,12 +30,10 @@ impl MessageStorage {
     }
 
     /// Lists a pin that another site has allowed.
-    #[cfg(feature = "sites")]
     pub(crate) fn copy_pin(&mut self, room_id: &str, index: Index) {
         self.pins.entry(room_id.into()).or_default().insert(index);
     }
 
-    #[cfg(feature = "sites")]
     pub(crate) fn unpin_all(&mut self, room_id: &str) {
         self.pins.remove(room_id);
     }

@@ -8,7 +8,7 @@ use crate::domain::{Index, Message};
 use crate::server::chat_state::store::{Key, MessageStore, Read, Seek};
 
 impl MessageStorage {
-    /// The interface alone. Some released methods have the same names.
+    /// The interface alone.  
     pub(crate) fn history(&self) -> &impl MessageStore {
         self
     }

@@ -124,7 +124,13 @@ fn read<T>(store: &MessageStorage, mut question: impl FnMut(&MessageStorage) -> 
 }
 
 fn with_id(store: &MessageStorage, message_id: &str) -> Vec<Index> {
-    let found = store.room("lobby").unwrap().with_id("alice", message_id);
+    let mut found = read(store, |store| store.find("lobby", Key::Id { user: "alice", message_id }));
+    let mut before = Index::MAX;
+    while let Some(older) =
+        read(store, |store| store.find_older("lobby", ("alice", message_id), &mut before))
+    {
+        found.splice(..0, older);
+    }
     found.iter().filter_map(|msg| msg.seq).collect()
 }
 
@@ -169,7 +175,7 @@ fn check(store: &MessageStorage, plain: &Plain, after: Index) {
     let earlier = plain.texts.range(..after).next_back().map_or(0, |(seq, _)| *seq);
     assert_eq!(store.oldest(End::BeforeMs(after)).up_to, earlier);
     // As if the marks of times were thinned out.
-    let room = store.room("lobby").unwrap();
+    let room = &store.rooms["lobby"];
     assert_eq!(read(store, |_| room.last_before(after, 0, &Times::default())), earlier);
 }
 
@@ -284,7 +290,7 @@ fn a_long_history_is_converted_in_parts_and_then_needs_little_memory() {
     servers.iter_mut().for_each(|it| assert!(it.delete(300, 3001)));
     // Its blocks end elsewhere now.
     servers[0].reload();
-    let (all, before) = (servers[0].messages.all(), servers[0].messages.memory_bytes());
+    let (all, before) = (servers[0].messages.all(), servers[0].messages.count(Count::MemoryBytes));
     let mut parts = 0;
     while servers[0].messages.needs_conversion(2000) {
         servers.iter_mut().for_each(|it| it.messages.convert(Conversion { block_bytes: 2000 }));
@@ -295,7 +301,11 @@ fn a_long_history_is_converted_in_parts_and_then_needs_little_memory() {
     }
     let converted = &servers[0].messages;
     assert_eq!((parts, converted.all()), (4, all));
-    assert!(converted.memory_bytes() < before / 10, "{} of {before}", converted.memory_bytes());
+    assert!(
+        converted.count(Count::MemoryBytes) < before / 10,
+        "{} of {before}",
+        converted.count(Count::MemoryBytes)
+    );
 }
 
 #[test]
@@ -314,7 +324,7 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
         storage.all().iter().map(|msg| msg.content.text().to_string()).collect()
     };
     assert!(texts(&storage).iter().eq(plain.texts.values()));
-    assert_eq!(storage.last_before(2000), 1999);
+    assert_eq!(storage.last_before("lobby", 2000), Ok(1999));
     storage.forget(None, 4500);
     plain.forget_up_to(4500);
     assert!(texts(&storage).iter().eq(plain.texts.values()));
@@ -338,10 +348,12 @@ fn what_is_shown_of_a_room_takes_no_longer_for_many_deletions() {
         loader.entry("lobby", Item::Deletion { seq: of + count, of }, None).unwrap();
     }
     let storage = loader.finish().unwrap();
-    let (room, began) = (storage.room("lobby").unwrap(), processor_time());
+    let began = processor_time();
     for _ in 0..100 {
-        assert_eq!(room.first_of_last(1), 0);
-        assert_eq!((room.next_message(1), room.count_messages_from(0)), (room.len(), 1));
+        let last = Seek::Last { count: 1, before: Index::MAX };
+        assert_eq!(storage.seek("lobby", last), Ok(Some(Item::Message(1))));
+        assert_eq!(storage.seek("lobby", Seek::Message { after: 1 }), Ok(None));
+        assert_eq!(storage.following("lobby", 0).unwrap().messages, 1);
     }
     let took = processor_time().saturating_sub(began);
     assert!(took < Duration::from_secs(1), "{took:?}");
@@ -355,7 +367,9 @@ fn conversations_without_news_cost_nothing() {
     }
     storage.store(count + 1, &chat(count + 1, "alice+b7", "news"), count + 1);
     let news = |storage: &MessageStorage| -> Vec<String> {
-        storage.conversations_of("alice", count).map(|(room_id, _)| room_id.clone()).collect()
+        MessageStore::rooms(storage, WhichRooms::Conversations { user: "alice", after: count })
+            .cloned()
+            .collect()
     };
     let began = processor_time();
     for _ in 0..1000 {
@@ -365,7 +379,11 @@ fn conversations_without_news_cost_nothing() {
     assert!(took < Duration::from_secs(1), "{took:?}");
     storage.forget(None, count + 1);
     assert_eq!(news(&storage), ["alice+b7"], "this message was missed");
-    assert_eq!(storage.conversations_of("alice", 0).count(), 5_000);
+    assert_eq!(
+        MessageStore::rooms(&storage, WhichRooms::Conversations { user: "alice", after: 0 })
+            .count(),
+        5_000
+    );
 }
 
 #[test]
@@ -396,7 +414,14 @@ fn places_of_a_snapshot_that_do_not_ascend_are_refused() {
     assert!(loader.entry("lobby", Item::Deletion { seq: 10, of: 7 }, None).is_err());
     assert_eq!(loader.entry("lobby", Item::Deletion { seq: 10, of: 9 }, None), Ok(()));
     let storage = loader.finish().unwrap();
-    assert_eq!((storage.len(), storage.deleted(), storage.count("lobby")), (2, 1, 1));
+    assert_eq!(
+        (
+            storage.count(Count::Kept),
+            storage.count(Count::Tombstones),
+            storage.summary("lobby").unwrap().messages
+        ),
+        (2, 1, 1)
+    );
 }
 
 #[test]
@@ -406,6 +431,9 @@ fn a_list_of_rooms_does_not_look_at_conversations() {
         storage.store(seq, &chat(seq, room_id, "text"), seq);
     }
     let all = (Unbounded, Unbounded);
-    assert_eq!(storage.rooms_in(all).collect::<Vec<_>>(), ["lobby"]);
+    assert_eq!(
+        MessageStore::rooms(&storage, WhichRooms::Public(all)).collect::<Vec<_>>(),
+        ["lobby"]
+    );
     assert_eq!(storage.rooms().count(), 4);
 }

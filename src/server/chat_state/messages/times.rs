@@ -159,7 +159,8 @@ impl Times {
     }
 
     /// The time of the message at `seq`, or a later one.
-    pub(super) fn time_of(&self, seq: Index) -> u64 {
+    #[cfg(test)]
+    fn time_of(&self, seq: Index) -> u64 {
         let at = self.0.partition_point(|mark| mark.seq < seq);
         self.0.get(at).or(self.0.last()).map_or(0, |mark| mark.ms)
     }

@@ -10,7 +10,7 @@ use super::room::RoomNotes;
 use super::times::{SavedMarks, Times};
 use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
 use crate::domain::ids::Name;
-use crate::domain::{Entry, Index, Kind, Message};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::SharedMap;
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{BlockId, BlockIds};
@@ -310,11 +310,12 @@ impl MessageStorage {
 
     /// All messages, in order, with the tombstones of deleted ones. Returns all at once and waits for the disk, so use it only for small
     /// histories.
-    pub fn all(&self) -> Vec<Entry> {
+    #[cfg(test)]
+    pub(crate) fn all(&self) -> Vec<crate::domain::Entry> {
         let mut all = Vec::new();
         for room in self.rooms.values() {
             room.visit_patiently(0, |row| {
-                all.extend(row.to_message().map(Entry::from));
+                all.extend(row.to_message().map(crate::domain::Entry::from));
                 true
             });
         }
@@ -337,7 +338,8 @@ impl MessageStorage {
 
     /// The rooms with messages, by name.
     #[doc(hidden)]
-    pub fn rooms(&self) -> impl Iterator<Item = (&String, &Room)> {
+    #[cfg(test)]
+    pub(crate) fn rooms(&self) -> impl Iterator<Item = (&String, &Room)> {
         self.rooms.iter()
     }
 }

@@ -40,7 +40,6 @@ mod changes;
 pub(crate) mod factor;
 mod future_times;
 pub(crate) mod logins;
-#[cfg(feature = "sites")]
 mod moving;
 pub(crate) mod ways_in;
 mod webhooks;
@@ -417,11 +416,6 @@ impl People {
 
     pub(crate) fn account_mut(&mut self, name: &str) -> Result<&mut Account, Denial> {
         self.accounts.get_mut(name).ok_or(Denial::NoAccount)
-    }
-
-    /// The log time at which the next token expires, in milliseconds since 1970.
-    pub(crate) fn next_expiry_ms(&self) -> Option<u64> {
-        self.accounts.next_expiry_after(self.now.ms)
     }
 
     /// The first `most` accounts after the name `after`.

@@ -40,7 +40,6 @@ impl People {
     }
 
     /// Whether `user` wants no notification at the time `ms`.
-    #[cfg_attr(not(feature = "push"), allow(dead_code))]
     pub(crate) fn is_quiet(&self, user: &str, ms: u64) -> bool {
         self.card(user).is_some_and(|card| ms < card.quiet_until || covers(card, ms) == Some(true))
     }

@@ -30,7 +30,7 @@ pub(crate) struct RemovedAccounts {
 
 /// A removed account whose messages have to be deleted. Other users may have had its name before and after it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Erasure {
+pub(crate) struct Erasure {
     /// Its name.
     pub user: String,
     /// The index of the entry that created it.
@@ -60,7 +60,6 @@ impl People {
     }
 
     /// Whether an earlier account had the name of the account `name`.
-    #[cfg(feature = "sites")]
     pub(crate) fn has_namesake(&self, name: &str) -> bool {
         self.has_account(name) && self.removed.former.contains_key(name)
     }

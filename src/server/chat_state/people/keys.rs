@@ -31,7 +31,6 @@ impl Keys {
     }
 
     /// The keys for another site, where their messages have other indexes.
-    #[cfg(feature = "sites")]
     pub(super) fn without_indexes(&self) -> Self {
         Self(Arc::new(self.0.iter().map(|(id, _, used_ms)| (*id, 0, *used_ms)).collect()))
     }

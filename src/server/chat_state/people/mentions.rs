@@ -41,13 +41,6 @@ impl People {
         (names(&plain) == names(text)).then_some(plain)
     }
 
-    /// Whether version 0.4, which knows only user names, finds other mentions in the CHAT `msg`.
-    pub(crate) fn mentions_by_display_name(&self, msg: &Message) -> bool {
-        let text = ChatText::parse(msg.content.text()).text;
-        !self.accounts.is_empty()
-            && self.mentions_by_any_name(text) != self.mentions_by_rules(text, V0_4)
-    }
-
     pub(crate) fn mentions_by_rules(&self, text: &str, rules: RulesVersion) -> Vec<String> {
         let is_known = |name: &str| [CHANNEL, HERE].contains(&name) || self.has_account(name);
         if rules >= V0_4 {

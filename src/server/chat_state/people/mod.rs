@@ -87,7 +87,6 @@ impl People {
     }
 
     /// Whether the rules of `version` are in force.
-    #[cfg(feature = "sites")]
     pub(super) fn has_rules(&self, version: super::upgrade::RulesVersion) -> bool {
         self.now.has_rules(version)
     }

@@ -69,9 +69,9 @@ use crate::domain::{Index, TokenId};
 mod seen;
 
 /// How many message ids of a session are remembered.
-pub const SESSION_IDS_MAX: usize = 1024;
+pub(crate) const SESSION_IDS_MAX: usize = 1024;
 /// How long a session is remembered after its last message, in milliseconds of log time.
-pub const SESSION_KEPT_MS: u64 = 24 * 60 * 60 * 1000;
+pub(crate) const SESSION_KEPT_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The replicated state of a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -153,7 +153,7 @@ pub(crate) struct SavedSession {
 
 /// All known sessions.
 #[derive(Clone, Debug, Default)]
-pub struct Sessions {
+pub(crate) struct Sessions {
     /// Shared with a snapshot while it is written: the first change after that copies the session.
     by_id: FastMap<Arc<str>, Arc<Session>>,
     /// Each session once, by the log time of its last use or an earlier one; see the module.
@@ -164,7 +164,7 @@ pub struct Sessions {
 
 impl Sessions {
     /// The session `id`, if it is known.
-    pub fn get(&self, id: &str) -> Option<&Session> {
+    pub(crate) fn get(&self, id: &str) -> Option<&Session> {
         self.by_id.get(id).map(|session| &**session)
     }
 
@@ -174,13 +174,8 @@ impl Sessions {
     }
 
     /// How many are remembered.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.by_id.len()
-    }
-
-    /// Whether none is.
-    pub fn is_empty(&self) -> bool {
-        self.by_id.is_empty()
     }
 
     /// All of them, in no order.

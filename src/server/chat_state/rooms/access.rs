@@ -142,11 +142,6 @@ impl Rooms {
         }
     }
 
-    /// Whether any room has an access list.
-    pub(crate) fn has_access_lists(&self) -> bool {
-        !self.access.is_empty()
-    }
-
     /// Whether `room_id` has an access list, or fewer than `most` rooms have one.
     pub(crate) fn has_space_for_access_list(&self, room_id: &str, most: usize) -> bool {
         self.access.contains_key(room_id) || self.access.len() < most

@@ -151,7 +151,6 @@ impl Rooms {
     }
 
     /// Takes the rooms in which a role has changed since the last call.
-    #[cfg(feature = "sites")]
     pub(crate) fn take_changed(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.changed)
     }

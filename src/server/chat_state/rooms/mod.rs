@@ -29,7 +29,7 @@ pub(super) mod old_lists;
 pub(super) mod removals;
 mod rules;
 
-pub use super::marks::notes::{ALL_ROOMS, UserNotes};
+pub(crate) use super::marks::notes::ALL_ROOMS;
 
 /// See the module.
 #[derive(Clone, Debug, Default)]

@@ -97,7 +97,6 @@ pub(crate) fn exclude_everywhere(rooms: &mut Rooms, user: &str) {
 }
 
 /// Takes over the lists in `access` from the room's home at another site. `cause` has changed them last.
-#[cfg(feature = "sites")]
 pub(crate) fn copy_lists(
     editor: &mut RoomEditor,
     room_id: &str,

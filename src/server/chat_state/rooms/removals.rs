@@ -18,7 +18,7 @@ const REMOVED_MAX: usize = 100;
 
 /// The last KICK of a user in a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Removal {
+pub(crate) struct Removal {
     /// The index of its entry.
     seq: Index,
     /// The moderator.

@@ -59,7 +59,7 @@ impl RoomRules {
     }
 
     /// Whether the room has `rule`.
-    pub fn has(&self, rule: &Rule) -> bool {
+    pub(crate) fn has(&self, rule: &Rule) -> bool {
         let from = self.rules.range((rule.clone(), 0)..).next();
         from.is_some_and(|(known, _)| known == rule)
     }

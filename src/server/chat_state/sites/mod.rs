@@ -57,7 +57,6 @@ pub(crate) mod directory;
 mod dropped;
 mod emoji;
 mod epochs;
-mod frozen_triggers;
 mod grants;
 mod groups;
 mod intake;

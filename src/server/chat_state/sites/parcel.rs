@@ -41,14 +41,7 @@ pub(crate) struct Parcel {
     pub(crate) retentions: Retentions,
 }
 
-impl Parcel {
-    /// Whether one of its timers has a card.
-    pub(super) fn has_link_preview(&self) -> bool {
-        self.marks
-            .iter()
-            .any(|(_, mark)| matches!(mark, Mark::Timer(timer) if timer.link_preview.is_some()))
-    }
-}
+impl Parcel {}
 
 /// What an account has noted about a room. Between sites it has stamps in place of indexes.
 #[derive(Clone, Debug, Serialize, Deserialize)]

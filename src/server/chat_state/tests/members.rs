@@ -164,7 +164,7 @@ fn only_a_writer_writes_in_a_read_only_room_and_only_while_it_is_a_member() {
     assert_eq!(state.rights().check_writing("bob", "bob", "one"), Err(Denial::READ_ONLY));
     assert_eq!(state.rights().check_writing("dee", "dee", "one"), Err(Denial::NO_READER));
     set_access(&mut state, json!({"invite": "bob"}));
-    assert!(state.may_write("bob", "one"));
+    assert!(state.rights().check_writers("bob", "one").is_ok());
     must(&mut state, "bob", Kind::Room, json!({"leave": true}));
     must(&mut state, "ann", Kind::Invite, json!({"user": "bob"}));
     assert_eq!(rights_of(&state, "bob", "one"), [true, false, false, true]);

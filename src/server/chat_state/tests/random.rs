@@ -108,7 +108,7 @@ proptest::proptest! {
         }
         proptest::prop_assert_eq!(copy.digest(), original.digest());
         proptest::prop_assert_eq!(copy.statistics(), original.statistics());
-        proptest::prop_assert_eq!(copy.message_storage().all(), original.message_storage().all());
+        proptest::prop_assert_eq!(copy.messages.all(), original.messages.all());
         proptest::prop_assert_eq!(copy.to_snapshot(), original.to_snapshot());
     }
 }

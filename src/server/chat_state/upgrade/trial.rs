@@ -9,10 +9,14 @@
 //!
 //! The previous version must read the log, so the leader marks a trial with NOOPs. That version drops the trial from its snapshots.
 //! So servers can differ in it, and no entry's effect may depend on it. Only the leader reads it, to decide when the trial is over.
+//!
+//! A server of this version marks no trial of [`OLDEST_SERVED`](super::OLDEST_SERVED): it only waits for the operator. So that trial outlasts
+//! terms without a mark.
 
 use serde::{Deserialize, Serialize};
 
 use super::NEWEST;
+use crate::domain::Index;
 use crate::domain::content::Release;
 use crate::domain::timestamp::JUMP_MS;
 use crate::server::chat_state::{Change, Decoded, ReplicatedStorage};
@@ -64,10 +68,16 @@ impl ReplicatedStorage {
         self.trial.filter(|trial| trial.release == NEWEST.since())
     }
 
+    /// The last index of the term that has last marked the trial.
+    pub(crate) fn trial_marked_until(&self) -> Option<Index> {
+        self.terms.end_of(self.trial()?.term)
+    }
+
     /// Follows `entry`, after the log time and its jumps have done so.
     pub(in crate::server::chat_state) fn follow_trial(&mut self, entry: &Decoded) {
         let noop_id = matches!(entry.change(), Change::Noop(_)).then_some(&*entry.message_id);
-        if self.trial.is_none() && noop_id.is_none_or(str::is_empty) {
+        let is_about_trial = noop_id.is_some_and(|id| id.starts_with("trial-"));
+        if !is_about_trial && (self.trial.is_none() || !self.now.is_served()) {
             return;
         }
         let term = entry.term.as_ref().map_or(0, |term| term.counter);

@@ -46,7 +46,7 @@ const KNOWN_MAX: usize = 128;
 
 /// See the module.
 #[derive(Debug, Default)]
-pub struct Disks {
+pub(crate) struct Disks {
     known: BTreeMap<NodeId, DiskMark>,
     /// Servers that were refused because of their disks, and have not returned with another one.
     refused: BTreeSet<NodeId>,
@@ -113,7 +113,7 @@ impl Disks {
     }
 
     /// All records up to `index` are on this server's disk.
-    pub fn on_synced(&mut self, index: LogIndex) {
+    pub(crate) fn on_synced(&mut self, index: LogIndex) {
         self.synced = self.synced.max(index);
         self.notes.retain(|(_, last)| *last >= self.synced);
     }
@@ -126,14 +126,14 @@ impl Disks {
     }
 
     /// How many records this server's disk has synced since it was created, not counting notes at the end.
-    pub fn synced(&self) -> u64 {
+    pub(crate) fn synced(&self) -> u64 {
         let is_in = |row: &&(LogIndex, LogIndex)| (row.0..=row.1).contains(&self.synced);
         let counted = self.notes.iter().find(is_in).map_or(self.synced, |(first, _)| first - 1);
         self.before.saturating_add(counted)
     }
 
     /// Checks the disk of `id` against the notes. The error says what it lacks of what it had confirmed.
-    pub fn check(&self, id: &NodeId, now: &DiskMark) -> Result<(), String> {
+    pub(crate) fn check(&self, id: &NodeId, now: &DiskMark) -> Result<(), String> {
         let known = self.known.get(id).and_then(|known| known.of_disk(&now.disk_id));
         let Some(known) = known.filter(|_| !planted::trusts_old_copies()) else {
             return Ok(());
@@ -164,7 +164,12 @@ impl Disks {
     /// [Checks](Self::check) the disk of `id`, which may be one of `voters`. If a majority of the voters contradicts
     /// the notes, the notes are wrong: this server's data folder was changed, or all folders were restored on purpose.
     /// Then all disks are accepted as they are, so that one folder cannot exclude all other servers.
-    pub fn admit(&mut self, id: &NodeId, now: &DiskMark, voters: &[NodeId]) -> Result<(), String> {
+    pub(crate) fn admit(
+        &mut self,
+        id: &NodeId,
+        now: &DiskMark,
+        voters: &[NodeId],
+    ) -> Result<(), String> {
         let Err(reason) = self.check(id, now) else {
             self.refused.remove(id);
             return Ok(());
@@ -183,7 +188,13 @@ impl Disks {
 
     /// Notes the state of the disk of `id`, which was [checked](Self::check). A new start is written at once. The note about the disk
     /// that is `voting` stays: otherwise an old copy of it would pass at the second try.
-    pub fn note(&mut self, id: &NodeId, mut now: DiskMark, voting: Option<&str>, step: &Step) {
+    pub(crate) fn note(
+        &mut self,
+        id: &NodeId,
+        mut now: DiskMark,
+        voting: Option<&str>,
+        step: &Step,
+    ) {
         let known = self.known.get(id);
         let earlier =
             voting.filter(|disk| *disk != now.disk_id).and_then(|disk| known?.of_disk(disk));
@@ -204,7 +215,7 @@ impl Disks {
     }
 
     /// `id` has reported how many records its disk has synced, and which committed entry it has `kept`.
-    pub fn note_synced(
+    pub(crate) fn note_synced(
         &mut self,
         id: &NodeId,
         synced: u64,
@@ -229,7 +240,7 @@ impl Disks {
     }
 
     /// This server has applied the entries up to `head`.
-    pub fn note_head(&mut self, head: Option<ChainHead>, now: Instant) {
+    pub(crate) fn note_head(&mut self, head: Option<ChainHead>, now: Instant) {
         if head.is_some_and(|new| new.index > self.head.map_or(0, |old| old.index)) {
             self.head = head;
             self.unwritten_since.get_or_insert(now);
@@ -237,12 +248,12 @@ impl Disks {
     }
 
     /// The release that `id` ran when it was last connected.
-    pub fn release_of(&self, id: &NodeId) -> Release {
+    pub(crate) fn release_of(&self, id: &NodeId) -> Release {
         self.known.get(id).map_or_default(|known| known.release)
     }
 
     /// Writes the notes if they changed a while ago.
-    pub fn write_when_due(&mut self, step: &Step) {
+    pub(crate) fn write_when_due(&mut self, step: &Step) {
         if self.unwritten_since.is_some_and(|since| step.now >= since + WRITE_AGAIN) {
             self.write(step);
         }
@@ -260,7 +271,7 @@ impl Disks {
     }
 
     /// Discards all notes, and so accepts all disks as they are.
-    pub fn trust_all(&mut self) {
+    pub(crate) fn trust_all(&mut self) {
         self.known.clear();
         self.refused.clear();
     }

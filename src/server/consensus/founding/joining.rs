@@ -13,7 +13,7 @@ use crate::server::terms::check_term;
 impl MembershipManager {
     /// Handles JOIN: stores the address of `from`, and answers with the members, the leader, and whether `from` was
     /// `removed`. Refuses servers of another cluster.
-    pub fn handle_join(
+    pub(crate) fn handle_join(
         &mut self,
         from: &NodeId,
         msg: &Message,
@@ -35,7 +35,7 @@ impl MembershipManager {
     }
 
     /// Handles MEMBERS.
-    pub fn handle_members(
+    pub(crate) fn handle_members(
         &mut self,
         from: &NodeId,
         msg: &Message,
@@ -72,7 +72,7 @@ impl MembershipManager {
     }
 
     /// Takes the first members from `msg`, another server's message.
-    pub fn take_valid(
+    pub(crate) fn take_valid(
         &mut self,
         from: &NodeId,
         msg: &Message,
@@ -90,7 +90,7 @@ impl MembershipManager {
 
     /// Replaces first members that are lost by this server alone, until [`found_anew`](Self::found_anew) journals them. Returns the id
     /// that the cluster has until then.
-    pub fn assume_alone(&mut self, version: u64) -> ClusterId {
+    pub(crate) fn assume_alone(&mut self, version: u64) -> ClusterId {
         let cluster_id = ClusterId::draw(&mut self.rng);
         let voters = BTreeMap::from([(self.node_id.clone(), self.me.clone())]);
         let members = Members { cluster_id, version, voters, learners: BTreeMap::new() };
@@ -100,7 +100,7 @@ impl MembershipManager {
 
     /// Gives the cluster a new id, so that servers with the old one are refused. The first members stay, since they are the
     /// first entry of the log, on each server that joins.
-    pub fn found_anew(&mut self, step: &Step) {
+    pub(crate) fn found_anew(&mut self, step: &Step) {
         if let Some(mut members) = self.members().cloned() {
             members.cluster_id = ClusterId::draw(&mut self.rng);
             members.version += 1;

@@ -32,7 +32,7 @@ use crate::storage::{LogEvent, LogIndex};
 
 impl RaftNode {
     /// Whether [`compact`](Self::compact) can begin: no snapshot is being saved, or waits for the layer above.
-    pub fn may_compact(&self) -> bool {
+    pub(crate) fn may_compact(&self) -> bool {
         self.snapshots.is_idle()
     }
 
@@ -115,7 +115,7 @@ impl RaftNode {
     /// Called once after a snapshot was saved: appends a fresh copy of the record of term and vote, which must survive
     /// when old records are removed. Returns the first record of the journal that is still needed. It holds the last
     /// entry before those that are kept.
-    pub fn renew_journal(&mut self, step: &Step) -> Option<LogIndex> {
+    pub(crate) fn renew_journal(&mut self, step: &Step) -> Option<LogIndex> {
         let first = self.journal.take_first_needed()?;
         // Messages that wait for the first copy of a record still wait for that one: it stays on disk until these
         // copies are synced.

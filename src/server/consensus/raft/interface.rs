@@ -86,7 +86,7 @@ impl RaftNode {
     /// The connected server `node_id` was last heard `silence` ago. `is_receiving` says that part of a large frame is
     /// arriving right now. So a leader counts a follower as alive before it answers, and a follower does not time out
     /// while its leader sends a large frame.
-    pub fn note_heard(
+    pub(crate) fn note_heard(
         &mut self,
         node_id: &NodeId,
         silence: Duration,
@@ -125,7 +125,7 @@ impl RaftNode {
     }
 
     /// Whether this server leads and can take more entries for now.
-    pub fn takes_proposals(&self) -> bool {
+    pub(crate) fn takes_proposals(&self) -> bool {
         // Thesis 3.10: a leader that hands over takes none.
         matches!(&self.role, Role::Leader(leading)
             if leading.transfer.is_none() && leading.uncommitted_bytes < self.tuning.uncommitted_bytes_max)
@@ -150,7 +150,7 @@ impl RaftNode {
     }
 
     /// Whether [`take_committed`](Self::take_committed) has more to return at once.
-    pub fn has_committed(&self) -> bool {
+    pub(crate) fn has_committed(&self) -> bool {
         self.commit_index.min(self.log.last()) > self.last_applied
     }
 

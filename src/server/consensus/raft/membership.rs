@@ -77,7 +77,7 @@ pub enum ChangeRefused {
 
 impl ChangeRefused {
     /// Whether the same request can succeed a moment later without further action.
-    pub fn passes(&self) -> bool {
+    pub(crate) fn passes(&self) -> bool {
         matches!(self, Self::Later(_))
     }
 }
@@ -107,7 +107,7 @@ impl RaftNode {
 
     /// Makes this server the only voter, because the disks of the others are lost for good. Only an operator can know that:
     /// the others may have committed entries that this log lacks. All entries of this log stay, and will be committed.
-    pub fn continue_alone(&mut self, step: &Step) {
+    pub(crate) fn continue_alone(&mut self, step: &Step) {
         let Configuration { voters, learners, mut removed } = self.configuration().clone();
         removed.extend(learners.into_iter().map(|(id, learner)| (id, learner.disk)));
         removed.extend(voters);
@@ -237,18 +237,18 @@ impl RaftNode {
     }
 
     /// Whether `node_id` with `disk` was removed by a committed entry.
-    pub fn has_removed(&self, node_id: &NodeId, disk: &str) -> bool {
+    pub(crate) fn has_removed(&self, node_id: &NodeId, disk: &str) -> bool {
         let committed = self.configurations.at(self.commit_index);
         committed.removed.get(node_id).is_some_and(|removed| removed == disk)
     }
 
     /// Whether the latest configuration is known to be committed.
-    pub fn membership_is_settled(&self) -> bool {
+    pub(crate) fn membership_is_settled(&self) -> bool {
         self.configurations.latest_seq() <= self.commit_index
     }
 
     /// Whether the latest configuration is committed, and may be later than the entry `index`.
-    pub fn has_changed_members_after(&self, index: Index) -> bool {
+    pub(crate) fn has_changed_members_after(&self, index: Index) -> bool {
         self.membership_is_settled() && self.configurations.latest_seq() > index
     }
 }

@@ -75,7 +75,7 @@ impl RaftNode {
     }
 
     /// Whether this server answers reads without a leader: it is the only voter, and its disk is full.
-    pub fn reads_alone(&self) -> bool {
+    pub(crate) fn reads_alone(&self) -> bool {
         self.reads.is_alone
     }
 

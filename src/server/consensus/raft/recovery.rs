@@ -113,7 +113,7 @@ impl RaftNode {
     /// Continues in a random higher term, which is very likely unused. Otherwise two leaders could share a term, and a
     /// log restored from a copy could not be told from the one that went on. This needs no record: the term is
     /// journalled before any message of it is sent.
-    pub fn skip_terms(&mut self) {
+    pub(crate) fn skip_terms(&mut self) {
         self.current_term += self.timer.rng().u64(1..=SKIPPED_MAX);
         self.voted_for = None;
     }
@@ -148,7 +148,7 @@ impl RaftNode {
 
     /// Another record shows that this server has been in `term`. If its record of term and vote is older, this folder was changed. The
     /// server may have voted in that term, so it votes for nobody else.
-    pub fn recover_term(&mut self, term: u64) {
+    pub(crate) fn recover_term(&mut self, term: u64) {
         if term > self.current_term {
             (self.current_term, self.voted_for) = (term, Some(self.id.clone()));
         }
@@ -156,7 +156,7 @@ impl RaftNode {
 
     /// Restores the commit index from before the restart. In Figure 2 a server forgets it, and learns it again from the
     /// next leader. But a leader whose data folder was changed must not replace committed entries.
-    pub fn recover_commit_index(&mut self, seq: Index) {
+    pub(crate) fn recover_commit_index(&mut self, seq: Index) {
         self.commit_index = self.commit_index.max(seq.min(self.log.last()));
     }
 }

@@ -47,7 +47,7 @@ impl RaftNode {
     }
 
     /// Leader: asks the best successor to take over, because this server cannot write to its disk now.
-    pub fn give_up_lead(&mut self, step: &Step) {
+    pub(crate) fn give_up_lead(&mut self, step: &Step) {
         if let Some(node_id) = self.best_successor(step.now) {
             self.transfer_leadership(&node_id, step);
         }

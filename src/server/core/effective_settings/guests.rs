@@ -13,7 +13,7 @@ use crate::storage::refusers::FOLDER;
 
 impl Core {
     /// Whether users without an account may chat.
-    pub fn takes_guests(&self) -> bool {
+    pub(crate) fn takes_guests(&self) -> bool {
         let by_flags =
             self.config.admission == Admission::Everyone && self.settings.refusers.is_empty();
         self.settings.guests_of_chat.unwrap_or(by_flags)

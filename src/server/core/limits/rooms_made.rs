@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::domain::{Message, RequestError};
-use crate::server::core::limits::{ClientLimits, Writer};
+use crate::server::core::limits::Writer;
 use crate::server::core::{Core, Handled, Request};
+use crate::server::settings::ClientLimits;
 
 /// How many rooms each user may always create while `rooms_max` is not reached. Users with more rooms leave the last
 /// free ones to others.

@@ -37,7 +37,6 @@ pub struct SessionInfo {
 }
 
 impl SessionInfo {
-    #[cfg(feature = "replicated-log")]
     pub(crate) fn id(&self) -> &str {
         &self.id
     }
@@ -66,20 +65,20 @@ impl SessionInfo {
     }
 
     /// What servers tell each other of `session`, of which this is known.
-    pub fn announced(&self, session: &str) -> content::Presence {
+    pub(crate) fn announced(&self, session: &str) -> content::Presence {
         let Self { epoch, logged_in, .. } = *self;
         let (session, reason) = (session.into(), self.reason.clone());
         content::Presence { session, epoch, logged_in, reason, ..content::Presence::default() }
     }
 
     /// Whether its user wants to see what was said while no client was connected.
-    pub fn wants_missed(&self) -> bool {
+    pub(crate) fn wants_missed(&self) -> bool {
         self.profile.as_ref().is_some_and(|profile| profile.wants_missed())
     }
 
     /// Whether the session has connected again since its `connection`th connection. False if the client does not count
     /// its connections.
-    pub fn is_after(&self, connection: Option<u64>) -> bool {
+    pub(crate) fn is_after(&self, connection: Option<u64>) -> bool {
         connection.is_some_and(|connection| connection < self.epoch)
     }
 }

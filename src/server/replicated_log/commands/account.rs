@@ -14,7 +14,7 @@
 use std::borrow::Cow;
 
 use super::own_login::{LinkRequest, permit_link};
-use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_all_run};
+use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
 use crate::domain::content::{
     AccessChange, AccountContent, NewLogin, OUTDATED, OwnLogin, Position, Role,
 };
@@ -27,19 +27,15 @@ use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::FactorProof;
 use crate::server::chat_state::accounts::ways_in::WayIn;
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::chat_state::{Change, ReplicatedStorage};
-use crate::server::consensus::LogReplica;
-use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
+use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::notices;
 use crate::server::replicated_log::queries::names;
-use crate::server::replicated_log::upkeep::erasure::why_not_erase;
+use crate::server::settings::ClientLimits;
 use crate::server::step::Step;
 
 /// The most accounts in one answer.
@@ -81,7 +77,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         list_accounts(&engine.storage, core, request, after.as_deref().unwrap_or_default());
         return Ok(());
     }
-    check_change(&engine.storage, &engine.log, core, msg, &asked)?;
+    check_change(&engine.storage, core, msg, &asked)?;
     if restricted {
         if !matches!(
             asked,
@@ -92,10 +88,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 .invalid(&msg.message_id)
                 .into());
         }
-        must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
     }
     if let Some(webhook) = &webhook {
-        check_webhook(&engine.storage, &engine.log, core, msg, &asked, webhook)?;
+        check_webhook(&engine.storage, core, msg, &asked, webhook)?;
         names::must_be_no_title(engine, core, request, &webhook.room)?;
     }
     if let AccountContent::Access { room, .. } = &asked {
@@ -136,11 +131,7 @@ fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
 }
 
 fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
-    // An older member would make an ordinary guest.
-    let is_early = engine.log.member_before(UPGRADE_SINCE).is_some()
-        && !engine.storage.now.has_rules(V0_4)
-        && matches!(change, Change::Account(order) if order.restricted);
-    if is_early || engine.is_outdated(entry) {
+    if engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.
         (entry.to_mut().content, *change) = (Content::Empty, Change::OutdatedAccount);
     }
@@ -194,7 +185,7 @@ impl LogEngine {
         self.may_forward(author, &msg.message_id)?;
         core.note_written(session, 1, 0, step);
         self.forward(conn, author, entry.with_id(&msg.message_id), step);
-        // Each server then notifies all its released clients.
+        // Each server then notifies each client that follows all people.
         let told = core.told_of_all_people.len() * (1 + core.servers.len());
         core.charge(conn, REQUEST_WORK + told as u64 * TELL_WORK, step);
         Ok(())
@@ -220,7 +211,6 @@ impl LogEngine {
 /// Refuses a change that no server should apply.
 fn check_change(
     storage: &ReplicatedStorage,
-    log: &LogReplica,
     core: &Core,
     msg: &Message,
     change: &AccountContent,
@@ -250,9 +240,6 @@ fn check_change(
             Err(text!("the messages of this name are still being deleted; try again soon")
                 .invalid(&msg.message_id))
         }
-        AccountContent::Erase { .. } => {
-            why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason).into()))
-        }
         AccountContent::Listed { .. } | AccountContent::Done => {
             Err(invalid(msg, "this content is an answer; send a request").into())
         }
@@ -263,13 +250,11 @@ fn check_change(
 /// Checks what the `change` that adds `webhook` also does: it may add an account, and it invites that to the room.
 fn check_webhook(
     storage: &ReplicatedStorage,
-    log: &LogReplica,
     core: &Core,
     msg: &Message,
     change: &AccountContent,
     webhook: &Webhook,
 ) -> Handled {
-    must_all_run(STORE_SINCE, storage, log, msg)?;
     let AccountContent::Token { name, token } = change.clone() else {
         return Err(invalid(msg, "a webhook can only be given with a new token").into());
     };
@@ -286,7 +271,6 @@ fn check_webhook(
             let (name, login) = (name.clone(), NewLogin::Invitation(token));
             check_change(
                 storage,
-                log,
                 core,
                 msg,
                 &AccountContent::Add { name, role: Role::Member, login },
@@ -294,7 +278,7 @@ fn check_webhook(
         }
     }
     let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
-    Ok(check_change(storage, log, core, msg, &AccountContent::Access { room, change })?)
+    Ok(check_change(storage, core, msg, &AccountContent::Access { room, change })?)
 }
 
 fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request, after: &str) {

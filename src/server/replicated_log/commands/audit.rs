@@ -3,15 +3,13 @@
 
 use super::account::operator_session;
 use super::presence::NOBODY;
-use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step, must_all_run};
+use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
 use crate::domain::content::audit::{Act, AuditPage, AuditRequest, Record};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Content, Index, Kind, Message};
 use crate::server::chat_state::audit::storable;
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::replicated_log::queries::names::meaning;
 
 /// The most records in one answer.
@@ -50,7 +48,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Err(invalid(msg, &rule).into());
         }
         check_id(msg)?;
-        must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
         let request = Request { session: author, ..request };
         let entry = request.entry(&storable(record, engine.storage.now));
         return engine.submit_change(core, request, author, entry);
@@ -92,9 +89,7 @@ pub(crate) fn note_visit(
         return;
     };
     let (session, id) = (operator_session(core, NOBODY), format!("{user}.{room_id}"));
-    if engine.log.member_before(UPGRADE_SINCE).is_none()
-        && engine.forwards.since(&session, &id).is_none()
-    {
+    if engine.forwards.since(&session, &id).is_none() {
         engine.forward(
             NOBODY,
             &session,
@@ -106,18 +101,14 @@ pub(crate) fn note_visit(
     }
 }
 
-/// Leader: records the `change` of members that it has just appended. A cluster without accounts is not made to need version 0.4 for it.
+/// Leader: records the `change` of members that it has just appended.  
 pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step: &Step) {
     let act = match change {
         MemberContent::Add { id, .. } => Act::AddedServer.with(&[("server", id)]),
         MemberContent::Remove { id } => Act::RemovedServer.with(&[("server", id)]),
         _ => return,
     };
-    if engine.storage.now.has_rules(V0_4)
-        || engine.storage.count_accounts() > 0 && engine.log.member_before(UPGRADE_SINCE).is_none()
-    {
-        let entry = Message::of(Kind::Audit, "").with_content(&storable(act, engine.storage.now));
-        let step = &engine.clocks.corrected(step);
-        engine.appender().append_own(entry, step);
-    }
+    let entry = Message::of(Kind::Audit, "").with_content(&storable(act, engine.storage.now));
+    let step = &engine.clocks.corrected(step);
+    engine.appender().append_own(entry, step);
 }

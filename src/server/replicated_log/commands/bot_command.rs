@@ -12,7 +12,6 @@ use crate::domain::refusal_text::{sentence, text};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::replicated_log::queries::history::UNPACK_WORK;
@@ -178,9 +177,8 @@ fn check_reply<'a>(
 
 /// Whether a reply of `bot` can reach the person now.
 fn is_reachable(storage: &ReplicatedStorage, core: &Core, bot: &str, used: Invocation) -> bool {
-    let crosses_sites = !matches!(used.trigger, Trigger::Command(_))
-        && storage.now.has_rules(V0_7)
-        && storage.sites.is_elsewhere(used.user);
+    let crosses_sites =
+        !matches!(used.trigger, Trigger::Command(_)) && storage.sites.is_elsewhere(used.user);
     storage.people.has_account(used.user)
         && storage.rights().may_know_user(bot, used.user)
         && (crosses_sites || core.presence.is_connected(used.user))

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency, must_all_run};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency};
 use crate::domain::content::controls::Panel;
 use crate::domain::content::extras::Extras;
 use crate::domain::content::notice::without_notice;
@@ -13,13 +13,9 @@ use crate::domain::refusal_text::text;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
-use crate::server::chat_state::upgrade::RULES_0_7_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_7};
 use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
-use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
-use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::services::{files, link_previews};
 
 pub(super) const HANDLER: Handler =
@@ -28,13 +24,6 @@ pub(super) const HANDLER: Handler =
 fn append(engine: &LogEngine, entry: &mut Cow<Message>, _: &mut Change) -> bool {
     if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
         entry.to_mut().content = Content::Text(plain);
-    }
-    // Under earlier rules, all readers would get the reference.
-    if let Some((shown, _)) = Reference::detach(entry).filter(|_| !engine.takes_quotations()) {
-        *entry = Cow::Owned(shown);
-    }
-    if let Some((shown, _)) = Panel::detach(entry).filter(|_| !engine.takes_quotations()) {
-        *entry = Cow::Owned(shown);
     }
     !engine.storage.people.has_stored(entry)
 }
@@ -49,19 +38,6 @@ pub(super) fn without_needless_marks(engine: &LogEngine, text: &str) -> Option<S
 }
 
 impl LogEngine {
-    /// Whether all servers can store a quotation, and controls.
-    pub(crate) fn takes_quotations(&self) -> bool {
-        self.storage.now.has_rules(V0_7) || self.log.member_before(RULES_0_7_SINCE).is_none()
-    }
-
-    /// Refuses `msg`, which has a quotation or controls, unless all servers can store that.
-    pub(super) fn must_take_quotations(&self, msg: &Message) -> Result<(), RefusedRequest> {
-        if self.takes_quotations() {
-            return Ok(());
-        }
-        must_all_run(RULES_0_7_SINCE, &self.storage, &self.log, msg)
-    }
-
     /// Submits a client's CHAT. A message that was committed before is acknowledged at once.
     pub(crate) fn submit_chat(
         &mut self,
@@ -75,9 +51,7 @@ impl LogEngine {
         let conn = client.conn;
         let mut entry = Message::of(Kind::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
-        if self.storage.people.has_stored(&entry)
-            || has_stored_key(&self.storage, &self.log, &entry, step)?
-        {
+        if self.storage.people.has_stored(&entry) || has_stored_key(&self.storage, &entry, step)? {
             self.send_ack(core, conn, &entry, step);
             core.charge(conn, REQUEST_WORK, step);
             return Ok(());
@@ -94,11 +68,9 @@ impl LogEngine {
         files::must_have_files(self, &entry, chat.text)?;
         if let Some(reference) = Reference::sent_in(chat.text) {
             reference.map_err(|reason| invalid(&entry, reason))?;
-            self.must_take_quotations(&entry)?;
         }
         if let Some(panel) = Panel::sent_in(chat.text) {
             panel.map_err(|reason| invalid(&entry, &reason))?;
-            self.must_take_quotations(&entry)?;
         }
         let content = link_previews::with_usable_card(self, session, &entry, chat.text)?;
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
@@ -140,14 +112,12 @@ impl LogEngine {
 /// Whether the CHAT `msg` repeats one with the same [key](crate::domain::keyed_id).
 fn has_stored_key(
     storage: &ReplicatedStorage,
-    log: &LogReplica,
     msg: &Message,
     step: &Step,
 ) -> Result<bool, RefusedRequest> {
     if KeyedId::parse(&msg.message_id).is_none() {
         return Ok(false);
     }
-    must_all_run(STORE_SINCE, storage, log, msg)?;
     // In a quiet cluster the log time stands still.
     let found = storage.people.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
     Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
@@ -159,15 +129,15 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         return;
     }
     let has_tags = || !ChatText::parse(entry.content.text()).tags.is_empty();
-    if engine.storage.now.has_rules(V0_3) && (has_tags() || !engine.storage.sites.is_empty()) {
+    if has_tags() || !engine.storage.sites.is_empty() {
         // The blocks of a reply and its root were just made, and are in memory.
         let updates =
             engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());
         done.send_updates(engine, core, updates.unwrap_or_default());
     }
     if let Some(frames) = done.frames_for_room(engine, core) {
-        // No reader may get a reference, whatever the rules are.
-        let detached = Extras::detach(entry, engine.storage.now.rules.max(V0_7).since());
+        // No reader may get a reference.
+        let detached = Extras::detach(entry, engine.storage.now.rules.since());
         let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
         frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
     }

@@ -4,9 +4,7 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 
-use super::{
-    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, must_all_run, must_have_rules,
-};
+use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::controls::Revision;
 use crate::domain::content::poll::Poll;
 use crate::domain::refusal_text::text;
@@ -14,8 +12,6 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::messages::revisions::target_of;
-use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
 use crate::server::replicated_log::services::link_previews;
@@ -31,14 +27,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if let Some(panel) = &edit.panel {
         panel.check().map_err(|reason| invalid(request.msg, &reason))?;
-        engine.must_take_quotations(request.msg)?;
-    }
-    if edit.remove_preview && !engine.storage.now.has_rules(V0_8) {
-        must_all_run(RULES_0_8_SINCE, &engine.storage, &engine.log, request.msg)?;
     }
     if let Some(preview) = edit.link_preview.take() {
         preview.check().map_err(|reason| invalid(request.msg, &reason))?;
-        must_have_rules(V0_9, "adding a preview to a sent message", &engine.storage, request.msg)?;
         let usable = link_previews::usable_card(engine, (request.session, request.user), &preview);
         edit.link_preview =
             Some(usable.ok_or_else(|| link_previews::TURNED_OFF.of(request.msg))?.into());

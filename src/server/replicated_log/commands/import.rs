@@ -22,8 +22,6 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_8, V0_9};
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_8_SINCE, UPGRADE_SINCE};
 use crate::server::chat_state::{Change, Denial, Overview};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
@@ -51,7 +49,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         let (imports, messages) = (&engine.storage.imports, &engine.storage.messages);
         let found = imports.find_kept(messages, &source, key).and_then(|index| {
             let parts = imports.parts_of((messages, &engine.storage.files), &source, key)?;
-            Ok(FoundPost { index, parts: Some(parts) })
+            Ok(FoundPost { index, parts })
         });
         let found = found.map_err(|_| engine.blocks.wait(request))?;
         request.send(&core.ack(msg).with_content(&found));
@@ -132,21 +130,6 @@ impl LogEngine {
         {
             return Err(invalid(msg, "there are too many items, or one of them is invalid").into());
         }
-        if !self.storage.now.has_rules(V0_4)
-            && items.iter().any(ImportItem::needs_upgrade)
-            && self.log.member_before(UPGRADE_SINCE).is_some()
-        {
-            return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.4"));
-        }
-        if items.iter().any(ImportItem::needs_migration) && !can_migrate(self) {
-            return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.5"));
-        }
-        if items.iter().any(ImportItem::needs_rules_0_7) {
-            self.must_take_quotations(msg)?;
-        }
-        if items.iter().any(ImportItem::needs_rules_0_8) && !takes_late_files(self) {
-            return Err(not_ready(&msg.message_id, "not all servers are known to run version 0.8"));
-        }
         // An entry that needs a lost block would stop all later ones.
         if self.count_missing_blocks() > 0 {
             return Err(not_ready(&msg.message_id, "this server lacks old messages"));
@@ -189,14 +172,6 @@ impl LogEngine {
     }
 }
 
-fn can_migrate(engine: &LogEngine) -> bool {
-    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
-}
-
-fn takes_late_files(engine: &LogEngine) -> bool {
-    engine.storage.now.has_rules(V0_8) || engine.log.member_before(RULES_0_8_SINCE).is_none()
-}
-
 /// The page of facts `after` another one, with or without those about `access`.
 fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact>) -> Survey {
     let storage = &engine.storage;
@@ -208,15 +183,9 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
     let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
     let end = if later.is_empty() { Overview(storage).end_of_survey() } else { Survey::default() };
     Survey {
-        migrated: can_migrate(engine),
-        quotations: engine.takes_quotations(),
-        late_files: takes_late_files(engine),
-        read_markers: storage.now.has_rules(V0_9),
         ages: retention::ages(engine, core),
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.settings.file_bytes_max),
-        access,
-        upgraded: storage.now.has_rules(V0_4) || engine.log.member_before(UPGRADE_SINCE).is_none(),
         ..end
     }
 }

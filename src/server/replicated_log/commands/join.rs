@@ -26,7 +26,7 @@ use crate::server::replicated_log::queries::replay::OrderedReplay;
 
 pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
 
-/// The released [`Joined`], with the index of the read marker.
+/// [`Joined`], with the index of the read marker.
 #[derive(Serialize)]
 struct JoinedWithIndex {
     #[serde(flatten)]

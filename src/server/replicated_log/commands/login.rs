@@ -12,11 +12,9 @@ use crate::domain::request_checks::{check_id, parse, tag_of};
 use crate::domain::{Kind, Message, RequestError, Token};
 use crate::server::chat_state::accounts::logins::LoginEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
-use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
 use crate::server::chat_state::{Change, Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::commands::must_all_run;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::login::{factor, move_code};
@@ -61,10 +59,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         LoginRequest::Require { name, required } => LoginEntry::Require { name, required },
         LoginRequest::Reset { name } => LoginEntry::Reset { name },
-        LoginRequest::Settle { name, meaning } => {
-            must_all_run(RULES_0_8_SINCE, &engine.storage, &engine.log, msg)?;
-            LoginEntry::Settle { name, meaning }
-        }
     };
     let mut entry = Message::of(Kind::Login, user).with_content(&change);
     if is_of_admin(&change) {

@@ -36,12 +36,12 @@ pub(crate) struct PassedOn {
     answer: Option<MemberAnswer>,
 }
 
-/// The leader's answer. The released content has no field for the cause of a refusal.
+/// The leader's answer, with the cause of a refusal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct MemberAnswer {
     #[serde(flatten)]
     content: MemberContent,
-    /// Absent from a list, and from the refusals of older servers.
+    /// Absent from a list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<Cause>,
 }
@@ -153,7 +153,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     };
     engine.passed_on.remove(&conn);
     if let MemberContent::Refused { reason, retryable: later } = answer.content {
-        let (message_id, cause) = (msg.message_id.clone(), Cause::received(answer.cause, &reason));
+        let (message_id, cause) = (msg.message_id.clone(), answer.cause.unwrap_or_default());
         return Err(RequestError::ChangeRefused { message_id, reason, later }
             .because(cause)
             .into());

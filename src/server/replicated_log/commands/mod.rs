@@ -8,21 +8,19 @@ use std::borrow::Cow;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::blocks::STORE_SINCE;
 use super::forwarding::Urgency;
 use super::pipeline::{Answer, Committed};
 use super::services::{certificates, files, link_previews, mail, push, search};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
-use crate::domain::content::{Release, Role};
+use crate::domain::content::Role;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
-use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3};
+use crate::server::chat_state::upgrade::RulesVersion::{self};
 use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
-use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::step::Step;
@@ -249,23 +247,8 @@ impl LogEngine {
     }
 }
 
-/// Refuses `msg` while a member runs a release before `since`.
-pub(super) fn must_all_run(
-    since: Release,
-    storage: &ReplicatedStorage,
-    log: &LogReplica,
-    msg: &Message,
-) -> Result<(), RefusedRequest> {
-    let is_in_use = since <= STORE_SINCE && storage.now.has_rules(V0_3);
-    let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
-        return Ok(());
-    };
-    let message_id = msg.message_id.clone();
-    Err(RequestError::ChangeRefused { message_id, reason, later: false }
-        .because(Cause::NeedsUpgrade))
-}
-
-/// Refuses `msg` unless the rules of `version`, which is 0.9 or later, are in force. The noun phrase `feature` begins the refusal.
+/// Refuses `msg` unless the rules of `version`  are in force. The noun phrase `feature` begins the refusal.
+#[expect(dead_code, reason = "each feature of the next rules calls it")]
 pub(super) fn must_have_rules(
     version: RulesVersion,
     feature: &str,

@@ -2,7 +2,7 @@
 
 use super::person::one_line;
 use super::{
-    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, ReplicatedStorage, must_all_run,
+    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, ReplicatedStorage,
     must_have_account,
 };
 use crate::domain::content::ClientJoin;
@@ -19,8 +19,6 @@ use crate::domain::{Kind, RefusedRequest, RequestError, Token, TokenId};
 use crate::server::chat_state::Change;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::people::groups::GROUP_MEMBERS_MAX;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::login::by_address::names_address;
 use crate::server::replicated_log::login::proof::must_prove;
@@ -69,7 +67,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             file,
         },
         TeamChange::Command { name, command: BotCommand { bot, hint } } => {
-            must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
             let hint = one_line(msg, "a hint", &hint, HINT_BYTES_MAX)?;
             let name = command_name(&name)
                 .map_err(|reason| RefusalText::fixed(reason).invalid(&msg.message_id))?;
@@ -86,12 +83,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
-    }
-    if change.needs_rules_0_8() {
-        engine.must_take_languages(msg)?;
-    }
-    if change.needs_migration() && !engine.storage.now.has_rules(V0_5) {
-        must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
     engine.submit_note(core, request, request.entry(&change), core.presence.count_users())
 }

@@ -9,16 +9,13 @@
 //! The server checks the request, and appends the change as an operator would. The entry names the index of that check, so it
 //! [changes nothing](LogEngine::is_outdated) if a reset or a revocation came in between.
 //!
-//! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay. Version 0.2 lacks
-//! this rule, so no such token is made while one of its servers is a member.
+//! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay.  
 
 use serde::{Deserialize, Serialize};
 
 use super::LogEngine;
 use super::account::operator_session;
-use crate::domain::content::{
-    AccountContent, Devices, NewToken, OwnLogin, Position, Release, Role,
-};
+use crate::domain::content::{AccountContent, Devices, NewToken, OwnLogin, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::check_id;
@@ -27,12 +24,9 @@ use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::{Account, ReplicatedStorage};
-use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::proof::{RECENT_MS, link_id, must_prove};
 
-/// The first release that ends these tokens with the password.
-const LASTING_SINCE: Release = Release(0, 3);
 /// How long a login lasts without use.
 pub(crate) const LASTS_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// A login is renewed at most this often, so that opening a tab costs no entry.
@@ -78,7 +72,7 @@ impl LogEngine {
                 return Ok(());
             }
             (OwnLogin::Remember { token: Some(id), .. }, None) => {
-                check_space(&self.storage, &self.log, account, msg)?;
+                check_space(&self.storage, account, msg)?;
                 lasting(name, id.lasting(), LASTS_MS)
             }
             (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
@@ -137,7 +131,7 @@ pub(super) fn permit_link(
     let (name, account) =
         engine.storage.people.must_be_person(session).map_err(|denial| denial.of(msg))?;
     must_prove(engine, core, request, WayIn::SignOn, user)?;
-    check_space(&engine.storage, &engine.log, account, msg)?;
+    check_space(&engine.storage, account, msg)?;
     let change = lasting(name, link_id(core, token), RECENT_MS);
     submit(engine, core, request, change, "Linking single sign-on".into())
 }
@@ -147,23 +141,17 @@ pub(crate) fn device_name(text: &str) -> String {
     text[..text.floor_char_boundary(DEVICE_BYTES_MAX)].into()
 }
 
-/// Refuses a new lasting login to `account` if a server would not end it with the password, or if there are too many.
+/// Refuses a new lasting login to `account` if there are too many.
 fn check_space(
     storage: &ReplicatedStorage,
-    log: &LogReplica,
     account: &Account,
     msg: &Message,
 ) -> Result<(), RefusedRequest> {
-    let text = if let Some(server) = log.member_before(LASTING_SINCE) {
-        text!(
-            "a persistent login needs a newer version on all servers; {server} is not upgraded yet",
-            server
-        )
-    } else if account.count_tokens(storage.log_time_ms()) >= LASTING_MAX {
-        text!("this account has {count} tokens; an admin can revoke some", count = LASTING_MAX)
-    } else {
+    if account.count_tokens(storage.log_time_ms()) < LASTING_MAX {
         return Ok(());
-    };
+    }
+    let text =
+        text!("this account has {count} tokens; an admin can revoke some", count = LASTING_MAX);
     Err(text.no_change(&msg.message_id))
 }
 

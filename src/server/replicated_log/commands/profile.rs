@@ -2,8 +2,7 @@
 
 use super::person::one_line;
 use super::{
-    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, files, must_all_run,
-    must_have_account, must_have_rules,
+    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, files, must_have_account,
 };
 use crate::domain::content::home::CardChange;
 use crate::domain::content::personal::{
@@ -14,29 +13,12 @@ use crate::domain::ids::partners;
 use crate::domain::input::language::check_tag;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::domain::{Kind, Message, RefusedRequest};
+use crate::domain::{Kind, Message};
 use crate::server::chat_state::people::cards::zone_named;
-use crate::server::chat_state::upgrade::RULES_0_8_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::notices;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
-
-impl LogEngine {
-    /// Whether all servers can store a language.
-    pub(crate) fn takes_languages(&self) -> bool {
-        self.storage.now.has_rules(V0_8) || self.log.member_before(RULES_0_8_SINCE).is_none()
-    }
-
-    /// Refuses `msg`, which sets a language, unless all servers can store that.
-    pub(super) fn must_take_languages(&self, msg: &Message) -> Result<(), RefusedRequest> {
-        if self.takes_languages() {
-            return Ok(());
-        }
-        must_all_run(RULES_0_8_SINCE, &self.storage, &self.log, msg)
-    }
-}
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let msg = request.msg;
@@ -54,12 +36,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(text.invalid(&msg.message_id).into());
     }
     change.section.iter_mut().try_for_each(|section| tidy_section(msg, section))?;
-    tidy_quiet_hours(engine, msg, &mut change)?;
+    tidy_quiet_hours(msg, &mut change)?;
     for tag in change.language.iter().chain(&change.browser_language) {
         check_tag(tag).map_err(|reason| invalid(msg, &reason))?;
-    }
-    if change.needs_rules_0_8() {
-        engine.must_take_languages(msg)?;
     }
     let upload = change.photo.and_then(|number| {
         engine.storage.files.upload_of(&engine.storage.people, request.user, number)
@@ -71,7 +50,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 /// Checks both kinds of quiet hours. Hours that remove others need no zone.
-fn tidy_quiet_hours(engine: &LogEngine, msg: &Message, change: &mut CardChange) -> Handled {
+fn tidy_quiet_hours(msg: &Message, change: &mut CardChange) -> Handled {
     let mut is_valid = true;
     if let Some(hours) = &mut change.quiet_hours {
         if hours.from == hours.to {
@@ -81,7 +60,6 @@ fn tidy_quiet_hours(engine: &LogEngine, msg: &Message, change: &mut CardChange) 
         }
     }
     if let Some(week) = &change.quiet_week {
-        must_have_rules(V0_9, "content.quiet_week", &engine.storage, msg)?;
         if change.quiet_hours.is_some() {
             return Err(invalid(msg, "give quiet_hours or quiet_week, and not both").into());
         }

@@ -28,12 +28,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 /// The emoji for a `:name:` that the page also takes, such as `:thinking_face:`.
-#[cfg(feature = "web")]
 fn named_by_slack(name: &str) -> Option<&'static str> {
     crate::gateway::slack_text::emoji(name.trim_matches(':'))
-}
-
-#[cfg(not(feature = "web"))]
-fn named_by_slack(_: &str) -> Option<&'static str> {
-    None
 }

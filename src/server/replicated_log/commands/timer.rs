@@ -1,13 +1,12 @@
 //! TIMER: an account sets, changes, cancels or lists its timers. Its clients learn of a change as of one of their rooms.
 
-use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account, must_have_rules};
+use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account};
 use crate::domain::content::timer::{NextTimes, Purpose, TimerList, TimerRequest};
 use crate::domain::ids::partner;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::is_jump;
 use crate::server::chat_state::repeating::times_after;
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Request;
 
 /// How many times of a rule a client gets.
@@ -23,7 +22,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     asked.fault().map_or(Ok(()), |text| Err(text.invalid(&msg.message_id)))?;
     let mut times = Vec::new();
     if let Some(repeat) = asked.repeat() {
-        must_have_rules(V0_9, "a repeating timer", storage, msg)?;
         // The timer will go by the leader's clock, even if this server's clock is wrong.
         let log_ms = storage.log_time_ms();
         let now_ms = if is_jump(log_ms, step.wall_ms) { log_ms } else { step.wall_ms };
@@ -34,9 +32,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             );
             return Err(text.invalid(&msg.message_id).into());
         }
-    }
-    if asked.is_quoting() {
-        engine.must_take_quotations(msg)?;
     }
     if let TimerRequest::Set(timer) = &mut asked
         && let Some(preview) = timer.link_preview.take()

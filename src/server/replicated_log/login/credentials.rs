@@ -8,10 +8,7 @@ use crate::domain::refusal_text::{sentence, text};
 use crate::domain::secret::password_refusal;
 use crate::domain::{Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::consensus::LogReplica;
 use crate::server::core::{Blocked, Core, Handled, Request};
-use crate::server::replicated_log::blocks::STORE_SINCE;
-use crate::server::replicated_log::commands::must_all_run;
 use crate::server::step::Step;
 
 /// The longest password, in bytes. Longer ones would only fill the queue.
@@ -71,8 +68,6 @@ pub(super) fn token_of(
 
 /// The password to hash, and the one that replaces it if it is right.
 pub(super) fn passwords_of<'a>(
-    storage: &ReplicatedStorage,
-    log: &LogReplica,
     msg: &Message,
     join: &'a ClientJoin,
     is_invited: bool,
@@ -87,8 +82,7 @@ pub(super) fn passwords_of<'a>(
             return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() }.into());
         }
         Some(chosen) if is_invited => (chosen, None),
-        Some(_) => must_all_run(STORE_SINCE, storage, log, msg).map(|()| (given, chosen))?,
-        None => (given, None),
+        _ => (given, chosen),
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
         let text = text!("a password has at most {count} bytes", count = PASSWORD_BYTES_MAX);

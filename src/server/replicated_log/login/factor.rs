@@ -16,10 +16,7 @@ use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Message, RequestError, Token, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::factor::{Code, Factor, FactorProof};
-use crate::server::chat_state::upgrade::UPGRADE_SINCE;
-use crate::server::consensus::LogReplica;
 use crate::server::core::{Blocked, Handled, Request};
-use crate::server::replicated_log::commands::must_all_run;
 
 const RECOVERY_CODES_MAX: usize = 10;
 /// A recovery code is too long to be guessed, so it needs neither a slow hash nor a pause.
@@ -48,7 +45,6 @@ pub(super) fn wrong_code(msg: &Message) -> Blocked {
 /// What the entry for `request`, a CLIENT_JOIN with the right password, has to say about the second factor.
 pub(super) fn check(
     storage: &ReplicatedStorage,
-    log: &LogReplica,
     passwords: Passwords,
     request: Request,
 ) -> Handled<Option<FactorProof>> {
@@ -60,9 +56,6 @@ pub(super) fn check(
         account.map_or(passwords == Passwords::WithCode, |it| it.needs_factor(passwords));
     if is_needed && new_factor.is_none() && (present.is_none() || drop_factor) {
         return Err(refusal(msg, &FACTOR_NEEDED));
-    }
-    if new_factor.is_some() {
-        must_all_run(UPGRADE_SINCE, storage, log, msg)?;
     }
     let new = new_factor.map(|it| enrol(it, msg, step.wall_ms)).transpose()?;
     let code = present.map(|it| compare(it, code, msg, step.wall_ms)).transpose()?;

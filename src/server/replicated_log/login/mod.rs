@@ -36,11 +36,9 @@ use self::validity::{TIME_IN_DOUBT, only_seems_expired};
 use super::LogEngine;
 use crate::domain::content::{ClientJoin, LoginStatus, Position, Profile};
 use crate::domain::{Kind, Message, RequestError, Token};
-use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
-use crate::server::consensus::LogReplica;
 use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
@@ -148,7 +146,6 @@ impl Logins {
     fn queue_password(
         &mut self,
         storage: &ReplicatedStorage,
-        log: &LogReplica,
         core: &Core,
         request: Request,
         join: &ClientJoin,
@@ -169,7 +166,7 @@ impl Logins {
             self.wrong += 1;
             return Err(RequestError::WrongPassword { message_id }.into());
         }
-        let (password, new_password) = passwords_of(storage, log, msg, join, invitation.is_some())?;
+        let (password, new_password) = passwords_of(msg, join, invitation.is_some())?;
         let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
         let Some(attempt) = self.by_conn.get(&conn).map(|known| known.number) else {
             return Ok(());
@@ -253,9 +250,7 @@ impl LogEngine {
         }
         self.logins.password_proven_at.remove(&conn);
         // The id of a session without a secret proves nothing: it may repeat after a disk was replaced.
-        let is_own =
-            join.secret.is_some() || core.first_client(conn).is_some_and(FirstClient::has_token);
-        let is_known = is_own && has_logged_in(&self.storage, core, request);
+        let is_known = join.secret.is_some() && has_logged_in(&self.storage, core, request);
         let proof = if !is_known && join.password.is_some() {
             Some(self.check_password(core, request, join)?)
         } else {
@@ -337,8 +332,7 @@ impl LogEngine {
         let Some(attempt) = self.logins.by_conn.get_mut(&conn) else { return Err(busy) };
         match mem::take(&mut attempt.login) {
             Login::Hashed(Some(proof)) => {
-                let factor =
-                    factor::check(&self.storage, &self.log, core.settings.passwords, request)?;
+                let factor = factor::check(&self.storage, core.settings.passwords, request)?;
                 return Ok(Proof { factor, ..proof });
             }
             Login::Applied { outcome: Err(Denial::WrongCode), .. } => {
@@ -356,7 +350,7 @@ impl LogEngine {
                 {
                     return Ok(proof);
                 }
-                self.logins.queue_password(&self.storage, &self.log, core, request, join)?;
+                self.logins.queue_password(&self.storage, core, request, join)?;
             }
         }
         Err(busy)
@@ -368,7 +362,7 @@ impl LogEngine {
     }
 
     /// Whether a password waits to be checked.
-    pub fn has_hash_job(&self) -> bool {
+    pub(crate) fn has_hash_job(&self) -> bool {
         self.logins.queue.len() > 0
     }
 

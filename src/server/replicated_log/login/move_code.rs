@@ -15,11 +15,9 @@ use crate::domain::refusal_text::sentence;
 use crate::domain::{Key, Kind, Message, Token, TokenId};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, USED_CODE};
-use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::account::operator_session;
-use crate::server::replicated_log::commands::must_all_run;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::step::Step;
 
@@ -92,7 +90,6 @@ pub(crate) fn arrive(
     let Request { conn, msg, step, .. } = request;
     let MoveCode { name, token: old, until_ms } =
         MoveCode::parse(code, &key_of(core)).ok_or_else(|| NO_CODE.of(msg))?;
-    must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
     engine.must_be_current(&conn.to_string(), msg)?;
     if engine.storage.sites.is_elsewhere(&name) {
         return Err(not_ready(&msg.message_id, "the account has not arrived at this site"));

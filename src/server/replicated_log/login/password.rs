@@ -84,7 +84,7 @@ fn forms(password: &str) -> Vec<String> {
 }
 
 /// Whether `password` is the one that `verifier` was made from.
-pub fn is_right(password: &str, verifier: &str, memory: &mut HashMemory) -> bool {
+pub(crate) fn is_right(password: &str, verifier: &str, memory: &mut HashMemory) -> bool {
     let Ok(known) = PasswordHash::new(verifier) else { return false };
     let Ok(params) = Params::try_from(&known) else { return false };
     let (Some(salt), Some(hash)) = (known.salt, known.hash) else { return false };
@@ -94,7 +94,7 @@ pub fn is_right(password: &str, verifier: &str, memory: &mut HashMemory) -> bool
 }
 
 /// Whether `verifier` is a hash that this program could have made. Another one could cost each login much memory.
-pub fn is_verifier(verifier: &str) -> bool {
+pub(crate) fn is_verifier(verifier: &str) -> bool {
     let Ok(known) = PasswordHash::new(verifier) else { return false };
     let usual = ParamsString::try_from(&Params::default()).ok();
     let is_whole = known.salt.is_some() && known.hash.is_some();

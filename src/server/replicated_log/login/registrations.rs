@@ -124,22 +124,21 @@ pub(crate) fn check_applied_login(
     Ok(is_known)
 }
 
-/// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account. In the first protocol it may be short.
+/// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account.  
 pub(crate) fn registers(
     storage: &ReplicatedStorage,
     core: &Core,
     request: Request,
     password: &str,
 ) -> Result<bool, RefusedRequest> {
-    let Request { conn, msg, .. } = request;
+    let msg = request.msg;
     let registers = core.settings.is_registration_open
         && !super::by_address::names_address(msg)
         && storage.account(&msg.sender_id).is_none()
         && !storage.is_erasing(&msg.sender_id)
         && storage.count_accounts() < core.config.limits.accounts_max;
-    let may_be_short = !password.is_empty() && core.first_client(conn).is_some();
     match password_refusal(password) {
-        Some(fault) if registers && !may_be_short => Err(fault.invalid(&msg.message_id)),
+        Some(fault) if registers => Err(fault.invalid(&msg.message_id)),
         _ => Ok(registers),
     }
 }

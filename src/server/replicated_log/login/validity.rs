@@ -12,7 +12,6 @@ use std::collections::BTreeSet;
 use super::{LogEngine, Logins};
 use crate::domain::{RequestError, TokenId};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::core::Core;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::queries::feeds::Feeds;
@@ -178,12 +177,10 @@ fn is_in_closed_room(
 ) -> bool {
     let info = core.presence.get(session);
     let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
-    (storage.has_access_lists() || storage.now.has_rules(V0_4))
-        && rooms.iter().any(|room_id| {
-            let is_told =
-                core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);
-            is_told && !storage.may_read(session, room_id) && !ChatFault::OpenLive.is_planted()
-        })
+    rooms.iter().any(|room_id| {
+        let is_told = core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);
+        is_told && !storage.may_read(session, room_id) && !ChatFault::OpenLive.is_planted()
+    })
 }
 
 /// A guest may have taken the name `user`: ends the sessions here that had it before. One of them may have returned while the entry

@@ -60,7 +60,6 @@ impl Notes {
         })
     }
 
-    #[cfg(feature = "tls")]
     pub(super) fn member_addresses(&self, node: &RaftNode) -> Vec<String> {
         let members = node.configuration();
         let ids = members.voters.keys().chain(members.learners.keys());

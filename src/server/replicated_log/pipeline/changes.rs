@@ -18,7 +18,7 @@
 //! [`WAIT_MAX`]. If the change may not have been made, the later ones of its connection are dropped, too, so that the client repeats all in
 //! order. Nothing here is replicated state: an entry has the same effect in all versions.
 //!
-//! Leaves out: changes that a server of version 0.1 forwards or appends. The other commands cannot undo what somebody else did.
+//! The other commands cannot undo what somebody else did.
 
 use std::collections::BTreeMap;
 use std::mem;

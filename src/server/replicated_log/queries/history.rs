@@ -6,7 +6,6 @@ use crate::domain::content::{HistoryPage, HistoryRequest};
 use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
-use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Blocked;
 use crate::server::planted::ChatFault;
@@ -35,7 +34,6 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
-            || may_look_in(&engine.storage, core, conn, session, &msg.room_id)
             || asked.as_ref().ok().and_then(single_index).is_some_and(may_quote)
             || ChatFault::OpenHistory.is_planted()
     };
@@ -94,17 +92,6 @@ impl LogEngine {
 /// The index that a request asks for, if it asks for only one.
 fn single_index(&HistoryRequest { after, before, .. }: &HistoryRequest) -> Option<Index> {
     after?.checked_add(1).filter(|index| before.is_some_and(|end| end.saturating_sub(*index) == 1))
-}
-
-/// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
-fn may_look_in(
-    storage: &ReplicatedStorage,
-    core: &Core,
-    conn: ConnId,
-    session: &str,
-    room_id: &str,
-) -> bool {
-    core.first_client(conn).is_some() && could_join(storage, core, session, room_id)
 }
 
 /// Whether the client of `session` could join the room without a key.

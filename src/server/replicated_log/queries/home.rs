@@ -11,7 +11,6 @@ use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
@@ -27,8 +26,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
     home.team_language = storage.people.team_language().into();
     home.logo = storage.files.logo_path();
-    home.has_quotations = engine.takes_quotations();
-    home.has_rules_0_9 = storage.now.has_rules(V0_9);
+    (home.has_quotations, home.has_rules_0_9) = (true, true);
     if emoji {
         home.emoji = storage
             .files
@@ -42,15 +40,14 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             .card_at(engine.clocks.corrected(step).wall_ms)
             .as_deref()
             .map_or_else(Card::default, Card::clone);
-        home.sections = engine.takes_languages().then(|| storage.rights().readable_sections(user));
+        home.sections = Some(storage.rights().readable_sections(user));
         let placed = account.sections().iter().map(|section| 1 + section.rooms.len());
         core.charge_told(conn, placed.sum(), step);
-        home.language = engine.takes_languages().then(|| account.language.clone());
-        home.browser_language =
-            storage.now.has_rules(V0_8).then(|| account.browser_language.clone());
+        home.language = Some(account.language.clone());
+        home.browser_language = Some(account.browser_language.clone());
         home.groups = storage.rights().known_groups(user);
         home.meeting = storage.people.meeting().into();
-        let offers_previews = engine.services.link_previews.is_served() && engine.takes_languages();
+        let offers_previews = engine.services.link_previews.is_served();
         home.link_previews = offers_previews.then(|| storage.people.has_link_previews());
         home.commands.clone_from(storage.people.commands());
         home.commands.retain(|_, command| storage.rights().may_know_user(user, &command.bot));

@@ -11,7 +11,6 @@ use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::Denial;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::is_used;
 
 /// The most names of a request.
@@ -147,7 +146,6 @@ pub(crate) fn meaning(
         }
         Sought::Mention => {
             let found = storage.people.known_at(name, knows_user);
-            let found = found.filter(|_| storage.now.has_rules(V0_5));
             let (shown, users) = found.unwrap_or_default();
             (users.into_iter().cloned().collect(), shown)
         }

@@ -6,9 +6,8 @@ use crate::domain::content::plan::Intent;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{ClusterId, Key, Kind, Message};
 use crate::server::chat_state::certificates::CertificateEntry;
-use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::core::{Core, Handled, Request, not_ready};
-use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run};
+use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::{LogEngine, Step};
 
@@ -27,9 +26,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     if let Some(fault) = fault {
         return Err(invalid(msg, fault).into());
-    }
-    if asked == CertificateRequest::Renew {
-        must_all_run(RULES_0_6_SINCE, &engine.storage, &engine.log, msg)?;
     }
     let cluster = cluster_of(engine, core).filter(|_| core.is_ready());
     let cluster = cluster.ok_or_else(|| not_ready(&msg.message_id, "the server is starting"))?;

@@ -17,7 +17,6 @@ use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::KnownFile;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::planted::ChatFault;
@@ -244,7 +243,7 @@ pub(crate) fn is_on_its_way(engine: &LogEngine, file: &KnownFile) -> bool {
 /// Whether only other sites are known to have the file `number`.
 pub(crate) fn is_far(engine: &LogEngine, number: Index) -> bool {
     let arrived = engine.storage.files.file(number).and_then(KnownFile::arrived);
-    engine.storage.now.has_rules(V0_5) && arrived.is_some_and(|it| it.holders.is_empty())
+    arrived.is_some_and(|it| it.holders.is_empty())
 }
 
 /// Makes the CHAT `entry` with this `text` wait until its files are durable.

@@ -1,6 +1,5 @@
 //! MAIL: checks the requests about e-mail. Some come without a login: a forgotten password, and the links in mails.
 
-use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -11,11 +10,8 @@ use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{ChatText, Content, Kind, Message, RefusedRequest, Token};
-use crate::server::chat_state;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Account, Overview, People, Tag};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
@@ -37,7 +33,7 @@ const PREVIEW_BYTES_MAX: usize = 400;
 /// The most bytes of a text's tags that do not count towards that limit.
 const PREVIEW_TAG_BYTES_MAX: usize = 1000;
 
-pub(crate) const HANDLER: Handler = Handler { request, append, answer, ..PLAIN };
+pub(crate) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
 
 /// What this server knows about mail by itself.
 #[derive(Debug, Default)]
@@ -202,11 +198,6 @@ fn shown(engine: &LogEngine, core: &Core, session: &str) -> MailAnswer {
         unproven: account.is_some_and(Account::has_unproven_address),
         ..MailAnswer::default()
     }
-}
-
-/// An older member, which the client's server did not know of, would stop at the entry.
-fn append(engine: &LogEngine, _: &mut Cow<Message>, _: &mut chat_state::Change) -> bool {
-    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {

@@ -11,11 +11,10 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::push::{PushEntry, PushKey, Pushes};
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::{Change, Effect};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_account};
+use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::{Answer, Committed};
 use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step, settings};
@@ -103,7 +102,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Err(error.advising(&[advice]).saying(text).into());
         }
         Push::Test => {
-            must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
             if engine.storage.pushes.of(request.user).next().is_none() {
                 return Err(refused(text!(
                     "none of your devices gets pushes; turn on Notifications first"

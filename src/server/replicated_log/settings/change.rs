@@ -1,7 +1,5 @@
 //! SETTINGS: an operator reads the settings, checks a change, or makes it. A change is always checked first.
 
-use std::borrow::Cow;
-
 use super::{
     Rules, choices, cluster_of, consequences, follow, keepers, overruled, push, report, values_of,
 };
@@ -16,14 +14,11 @@ use crate::domain::content::settings::{
 use crate::domain::input::{keyword, trim};
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
-use crate::server::chat_state;
 use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_9};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::LogEngine;
-use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_rules};
+use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::queries::names::meaning;
 use crate::server::replicated_log::upkeep::retention::{count_dropped, spares_imported};
@@ -36,7 +31,6 @@ const TRIALS_MAX: usize = 8;
 
 pub(crate) const HANDLER: Handler = Handler {
     request,
-    append,
     tell: |engine, core, done| follow(engine, core, done.step),
     answer,
     ..PLAIN
@@ -82,18 +76,6 @@ fn refusal(msg: &Message, reason: String) -> RequestError {
     RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
 }
 
-/// One of the `chosen` settings that a server of version 0.8 would ignore. `values` are all settings after the change.
-fn needing_rules_0_9(
-    engine: &LogEngine,
-    core: &Core,
-    chosen: &Choices,
-    values: &Values,
-) -> Option<String> {
-    let longer = overruled::new_longer_room(engine, core, values);
-    let excluded = chosen.contains_key("previews-except").then(|| "previews-except".into());
-    longer.map(|item| format!("retain-room {item}")).or(excluded)
-}
-
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, msg, step, .. } = request;
     let session = &core.author_of(request)?;
@@ -119,9 +101,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut all = choices(engine);
     all.extend(chosen.clone());
     let values = values_of(all, cluster_of(engine, core));
-    if let Some(setting) = needing_rules_0_9(engine, core, &chosen, &values) {
-        must_have_rules(V0_9, &setting, &engine.storage, msg)?;
-    }
     compare(engine, core, &values, &mut checked).map_err(refuse)?;
     let trials = &mut engine.services.settings.trials;
     let Some(outcome) = outcome_of(trials, &asked, &values, &checked.changes) else {
@@ -155,9 +134,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         request.reply(core, &SettingsAnswer::Checked(checked));
         return Ok(());
     }
-    if !engine.storage.now.has_rules(V0_5) {
-        must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
-    }
     if let Some(original) = taken_over_by(&asked, engine, core) {
         core.must_displace_nothing(request, Intent::TakeOver { from: Some(original) })?;
         // The first backup follows these settings at once, and must know of the take-over.
@@ -171,7 +147,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 /// The original of this restored chat, if `asked` is the step of `backups take-over` that enables all inherited settings.
 ///
-/// Released commands do not say so. But only that step has an `attempt` without a `version`, because it follows no check.
+/// The request does not say so. But only that step has an `attempt` without a `version`, because it follows no check.
 fn taken_over_by(asked: &SettingsRequest, engine: &LogEngine, core: &Core) -> Option<ClusterId> {
     if asked.attempt == 0 || asked.version.is_some() || asked.of.is_some() {
         return None;
@@ -325,11 +301,6 @@ fn outcome_of(
     let (values, changes) = (values.clone(), changes.into());
     trials.push(Trial { attempt, values, changes, backups_of, has_begun: false, outcome: None });
     None
-}
-
-/// An older member, which the operator's server did not know of, would stop at the entry.
-fn append(engine: &LogEngine, _: &mut Cow<Message>, _: &mut chat_state::Change) -> bool {
-    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {

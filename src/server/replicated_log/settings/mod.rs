@@ -19,8 +19,6 @@ use crate::domain::content::settings::{
 };
 use crate::domain::{ClusterId, Index, Kind, Message, NodeId};
 use crate::server::chat_state::settings::Choices;
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -139,7 +137,7 @@ pub(super) fn meet(engine: &mut LogEngine, core: &Core, id: &NodeId, step: &Step
             || RETENTION.contains(&&**name) && own != default
     });
     let own: Values = limits.map(|[name, own, _]| (name, Text(own))).collect();
-    if !own.is_empty() && engine.log.membership.disks.release_of(id) >= MIGRATE_SINCE {
+    if !own.is_empty() {
         let msg = Message::of(Kind::Settings, core.server_id.as_str());
         step.cm.send_to_node(id, &msg.with_content(&own));
     }
@@ -152,13 +150,7 @@ pub(super) fn keepers(engine: &LogEngine, core: &Core, values: &Values) -> Vec<R
     let others = members.voters.iter().chain(learners).filter(|id| **id != core.server_id);
     let others =
         others.map(|id| settings.heard.get(id).into_iter().fold(Rules::default(), Rules::with));
-    let spares_rooms = engine.storage.now.has_rules(V0_9);
-    let all = others.chain([settings.own(core)]);
-    all.map(|mut rules| {
-        rules.spares_rooms = spares_rooms;
-        rules.with(values)
-    })
-    .collect()
+    others.chain([settings.own(core)]).map(|rules| rules.with(values)).collect()
 }
 
 /// The greatest `--backup-keep` of the other voters that back up to the same place. 0 if the chat has a value of its own.
@@ -223,10 +215,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
     let needs_others = engine.log.leader().as_ref() == Some(&core.server_id)
         && rows.iter().any(|it| it.source == Source::Machine && RETENTION.contains(&&*it.name));
     let mut unheard = engine.log.voters();
-    unheard.retain(|id| {
-        let is_old = engine.log.membership.disks.release_of(id) < MIGRATE_SINCE;
-        needs_others && *id != core.server_id && (is_old || !settings.heard.contains_key(id))
-    });
+    unheard.retain(|id| needs_others && *id != core.server_id && !settings.heard.contains_key(id));
     let has_lost_backups = expects_backups(engine)
         && rows.iter().any(|row| row.name == "backup-to" && row.value == NONE);
     Report {

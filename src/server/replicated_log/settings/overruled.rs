@@ -8,9 +8,7 @@ use std::collections::BTreeMap;
 use super::{LogEngine, Rules, sites};
 use crate::domain::content::settings::{NONE, Values, is_of_provider};
 use crate::domain::input::{count, size};
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::core::Core;
-use crate::server::settings::{Retain, RoomAge};
 
 /// For each overruled setting, why it is not in force, if the chat had these `values`. A default is nobody's choice, and is left out.
 pub(super) fn reasons(
@@ -19,14 +17,12 @@ pub(super) fn reasons(
     values: &Values,
 ) -> BTreeMap<String, String> {
     let settings = &engine.services.settings;
-    let (all, spares_rooms) =
-        (settings.effective(core, values), engine.storage.now.has_rules(V0_9));
+    let all = settings.effective(core, values);
     let chosen = settings.rows(core).into_iter().filter_map(|[name, _, default]| {
         all.get(&name).is_some_and(|value| value.0 != default).then_some(name)
     });
-    let mut reasons: BTreeMap<String, String> = chosen
-        .filter_map(|name| Some((name.clone(), reason(&name, &all, spares_rooms)?)))
-        .collect();
+    let mut reasons: BTreeMap<String, String> =
+        chosen.filter_map(|name| Some((name.clone(), reason(&name, &all)?))).collect();
     if let Some(reason) = mirrored_room(engine, &Rules::default().with(&all)) {
         reasons.entry("retain-room".into()).or_insert(reason);
     }
@@ -45,7 +41,7 @@ fn mirrored_room(engine: &LogEngine, rules: &Rules) -> Option<String> {
 }
 
 /// The table. `all` has the value of each setting.
-fn reason(name: &str, all: &Values, spares_rooms: bool) -> Option<String> {
+fn reason(name: &str, all: &Values) -> Option<String> {
     let value = |name: &str| all.get(name).map_or(NONE, |text| &*text.0);
     let because = |other: &str| format!("{other} is {}", value(other));
     let if_off = |others: &[&str]| {
@@ -56,7 +52,6 @@ fn reason(name: &str, all: &Values, spares_rooms: bool) -> Option<String> {
         (number(value(name)).ok()? > number(value(other)).ok()?).then(|| because(other))
     };
     match name {
-        "retain-room" if !spares_rooms => longer_rooms(&Rules::default().with(all)),
         "registration" => if_off(&["passwords"]),
         "file-bytes-max" => if_above("file-quota", size),
         "rooms-per-user" => if_above("rooms-max", count),
@@ -70,54 +65,23 @@ fn reason(name: &str, all: &Values, spares_rooms: bool) -> Option<String> {
     }
 }
 
-fn longer_rooms(rules: &Rules) -> Option<String> {
-    let rooms: Vec<String> = rules.longer_rooms().map(RoomAge::text).collect();
-    let verb = if matches!(rules.retain, Retain::Bytes(_)) { "may delete" } else { "deletes" };
-    (!rooms.is_empty()).then(|| {
-        format!(
-            "retain {} {verb} messages earlier than {} says, until the upgrade is finished",
-            rules.retain,
-            rooms.join(",")
-        )
-    })
-}
-
-/// The item of `retain-room` in the chat's `new` values that needs the rules of version 0.9, unless the present values have it too.
-///
-/// A size beside a room's age is no such item: earlier versions have documented that pair.
-pub(super) fn new_longer_room(engine: &LogEngine, core: &Core, new: &Values) -> Option<String> {
-    let settings = &engine.services.settings;
-    let items_of = |values: &Values| -> Vec<String> {
-        let (rules, of_chat) = (settings.own(core).with(values), Rules::default().with(values));
-        let by_age = rules.longer_rooms().filter(|_| matches!(rules.retain, Retain::Age(_)));
-        // Version 0.8 would ignore a whole list that has such an item.
-        let forever = of_chat.retain_rooms.iter().filter(|named| named.is_forever());
-        let by_age = by_age.map(|named| format!("{} beside retain {}", named.text(), rules.retain));
-        by_age.chain(forever.map(RoomAge::text)).collect()
-    };
-    let present = items_of(&settings.values);
-    items_of(new).into_iter().find(|item| !present.contains(item))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::domain::content::settings::Text;
 
     /// The reason for the first of the `settings`, such as `registration=open passwords=no`.
-    fn reason_in(settings: &str, spares_rooms: bool) -> Option<String> {
+    fn reason_in(settings: &str) -> Option<String> {
         let defaults = Rules::default().texts().into_iter();
         let mut all: Values = defaults.map(|(name, text)| (name.into(), Text(text))).collect();
         let given = settings.split(' ').filter_map(|setting| setting.split_once('='));
         all.extend(given.map(|(name, text)| (name.into(), Text(text.into()))));
-        reason(settings.split('=').next().unwrap(), &all, spares_rooms)
+        reason(settings.split('=').next().unwrap(), &all)
     }
 
     #[test]
     fn each_pair_names_the_setting_that_overrules() {
         for (setting, overruling, allowing) in [
-            ("retain-room=legal=3650d", "retain=90d", "retain=4000d"),
-            ("retain-room=legal=forever", "retain=1GiB", "retain=everything"),
             ("registration=open", "passwords=no", "passwords=with-code"),
             ("file-bytes-max=2GiB", "file-quota=1GiB", "file-quota=2GiB"),
             ("rooms-per-user=20", "rooms-max=19", "rooms-max=20"),
@@ -128,11 +92,11 @@ mod tests {
             ("s3-region=eu", "files-at=none", "backup-to=s3://chat"),
             ("oidc-groups=staff", "oidc-issuer=none", "oidc-issuer=https://id.example.org"),
         ] {
-            let reason = reason_in(&format!("{setting} {overruling}"), false).expect(setting);
+            let reason = reason_in(&format!("{setting} {overruling}")).expect(setting);
             let (name, value) = overruling.split_once('=').unwrap();
             assert!(reason.starts_with(name) && reason.contains(value), "{reason}");
-            assert_eq!(reason_in(&format!("{setting} {allowing}"), false), None);
+            assert_eq!(reason_in(&format!("{setting} {allowing}")), None);
         }
-        assert_eq!(reason_in("retain-room=legal=3650d retain=90d", true), None);
+        assert_eq!(reason_in("retain-room=legal=3650d retain=90d"), None);
     }
 }

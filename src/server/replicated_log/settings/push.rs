@@ -6,7 +6,6 @@ use super::{LogEngine, cluster_of};
 use crate::domain::content::settings::{PUSH, Text};
 use crate::domain::{ClusterId, Kind, Message};
 use crate::server::chat_state::settings::{Choice, SettingsEntry};
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -16,8 +15,7 @@ pub(super) fn missing_choice(engine: &LogEngine, core: &Core) -> Option<Choice> 
     let known = engine.storage.settings.choices().get(PUSH);
     let is_missing = known
         .is_none_or(|choice| choice.text.is_none() && choice.stamp < original.restored_ms)
-        && engine.storage.pushes.subscribed.range(..=original.last).next().is_some()
-        && engine.log.member_before(MIGRATE_SINCE).is_none();
+        && engine.storage.pushes.subscribed.range(..=original.last).next().is_some();
     is_missing.then(|| Choice {
         stamp: original.restored_ms,
         text: Some(Text("yes".into())),

@@ -24,8 +24,6 @@ pub(crate) struct Rules {
     pub(super) passwords: Passwords,
     pub(crate) retain: Retain,
     pub(crate) retain_rooms: Vec<RoomAge>,
-    /// Whether `retain` spares the rooms in `retain_rooms`, as it does under the rules of version 0.9. Otherwise the shorter one counts.
-    pub(super) spares_rooms: bool,
     erase_within: Duration,
     limits: ClientLimits,
     file_bytes_max: u64,
@@ -45,7 +43,6 @@ impl Default for Rules {
             passwords: Passwords::Yes,
             retain: Retain::Everything,
             retain_rooms: Vec::new(),
-            spares_rooms: false,
             erase_within: ERASE_WITHIN,
             limits: ClientLimits::default(),
             file_bytes_max: FILE_BYTES_MAX,
@@ -73,7 +70,6 @@ impl Rules {
             passwords: settings.passwords,
             retain: config.retain,
             retain_rooms: config.retain_rooms.clone(),
-            spares_rooms: false,
             erase_within: config.erase_within,
             limits: config.limits,
             file_bytes_max: settings.file_bytes_max,
@@ -209,7 +205,7 @@ impl Rules {
 
     /// The rooms that `retain` leaves alone.
     pub(crate) fn spared_rooms(&self) -> impl Iterator<Item = &str> {
-        self.longer_rooms().filter(|_| self.spares_rooms).map(|named| &*named.room_id)
+        self.longer_rooms().map(|named| &*named.room_id)
     }
 
     pub(crate) fn spares(&self, room_id: &str) -> bool {
@@ -249,7 +245,6 @@ mod tests {
         }
         assert_eq!(rules.text("retain-room").unwrap(), "a=1d,b=7d,z=forever");
         assert_eq!(["b", "c"].map(|it| rules.age_in(it).unwrap().as_secs() / 86_400), [7, 30]);
-        assert_eq!(rules.age_in("z"), rules.age_in("c"));
-        assert_eq!(Rules { spares_rooms: true, ..rules }.age_in("z"), Some(Duration::MAX));
+        assert_eq!(rules.age_in("z"), Some(Duration::MAX));
     }
 }

@@ -1,7 +1,7 @@
 //! Takes a click to the site of its bot, and the bot's private replies to the site of the person. Each step crosses one link, at most once.
 //!
 //! The id of a click names its message: within a site by the index, and on a link by the stamp. A step waits while its link is dialled, or
-//! its message is read from the disk. A step for a site of version 0.6 expires unsent.
+//! its message is read from the disk.  
 
 use std::time::Instant;
 
@@ -82,7 +82,7 @@ pub(super) fn settle(mesh: &mut Mesh, cx: &mut Context) {
             .to_site
             .as_ref()
             .and_then(|site| mesh.links.get(site))
-            .filter(|link| link.beat.takes_clicks && link.has_space(cx.step));
+            .filter(|link| link.beat.upgrade.is_some() && link.has_space(cx.step));
         if link.is_none() && crossing.to_site.is_some() || crossing.translate(cx).is_err() {
             cx.engine.services.sites.clicks.push(crossing);
         } else if let Some(link) = link {

@@ -38,7 +38,6 @@ pub(super) struct Detour {
     /// This site, and the other one.
     ends: (String, String),
     id: u64,
-    /// No `Cell`, because released programs need the engine to be `Sync`.
     sent: AtomicU64,
     received: u64,
     /// How many of the sent packets the other site has.

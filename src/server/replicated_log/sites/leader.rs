@@ -15,11 +15,11 @@ use super::{LogEngine, orders, pasts};
 use crate::domain::content::sites::{LinkState, LinkStatus};
 use crate::domain::{Index, Message, Term};
 use crate::network::ConnId;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::retention::Retention;
 use crate::server::chat_state::sites::directory::{Class, Directory};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Untold};
-use crate::server::chat_state::{Decoded, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::keepers;
 use crate::server::replicated_log::upkeep::is_due;
@@ -59,7 +59,9 @@ impl Context<'_> {
     }
 
     pub(super) fn may_propose(&self) -> bool {
-        self.step.log.takes_more() && self.engine.log.takes_proposals()
+        self.step.log.takes_more()
+            && self.engine.log.takes_proposals()
+            && self.storage().now.is_served()
     }
 
     /// The entry is then applied, or this server stops leading.
@@ -148,6 +150,7 @@ impl Leader {
             },
             Packet::Seek(sites) => link.sought[1] = sites,
             Packet::Past(room_id, word) => link.pasts.hear(room_id, word),
+            Packet::Beat(beat) if beat.upgrade.is_none() => self.mesh.refuse_old_site(site, cx),
             Packet::Beat(beat) => link.beat = beat,
             Packet::Eager(home, true) => _ = link.eager.insert(home),
             Packet::Eager(home, false) => _ = link.eager.remove(&home),
@@ -224,10 +227,7 @@ impl Leader {
     /// Takes the next step towards the [rules of version 0.5](super::protocol).
     fn upgrade(&mut self, cx: &mut Context) {
         let turn = Change::Turn(Turn::Epoch(cx.step.wall_ms));
-        if self.protocol == Protocol::Old {
-            let entry = Decoded::from(turn.into_entry());
-            cx.engine.appender().upgrade_for(&entry, entry.change(), cx.step);
-        } else if cx.directory().first() == cx.own() {
+        if cx.directory().first() == cx.own() {
             cx.directory().others().for_each(|site| self.mesh.need(site, cx));
             if cx.directory().others().all(|it| self.mesh.protocols.get(it) > Some(&Protocol::Old))
             {
@@ -377,7 +377,7 @@ impl Leader {
             let link = self.mesh.links.get(site);
             Some(LinkStatus {
                 through: link.and_then(|it| Some(it.detour.as_ref()?.through.clone())),
-                upgrade: link.and_then(|link| link.beat.upgrade()),
+                upgrade: link.and_then(|link| link.beat.upgrade),
                 site: site.clone(),
                 state,
                 behind: (self.gossip.owed_by(site).count()

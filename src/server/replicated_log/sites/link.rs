@@ -10,7 +10,6 @@ use super::detour::{Detour, Relayed};
 use super::leader::Context;
 use super::pasts::{Pasts, Word};
 use super::protocol::Protocol;
-use crate::domain::content::Release;
 use crate::domain::content::bots::CommandStep;
 use crate::domain::content::sites::LinkStatus;
 use crate::domain::content::upgrade::SiteUpgrade;
@@ -111,22 +110,14 @@ pub(super) struct Beat {
     /// Whether it has yet to take the receiver's first records, and to offer those that it has merged.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) lacks_records: bool,
-    /// Whether it can read a [`Packet::Click`]. Version 0.6 would close the link.
+    /// Always true. Version 0.9 sends no [`Packet::Click`] without it.
     pub(super) takes_clicks: bool,
     /// The sites that the receiver [seeks](Packet::Seek), and to which the sender has a direct link.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) hears: Vec<String>,
-    /// Versions before 0.9 send none.
+    /// Absent before the first beat of a link. A site whose beat lacks it is too old, and is refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) upgrade: Option<SiteUpgrade>,
-}
-
-impl Beat {
-    /// What this beat says about its sender's upgrade. `None` before a link's first beat.
-    pub(super) fn upgrade(&self) -> Option<SiteUpgrade> {
-        let older = SiteUpgrade { release: Some(Release::default()), ..SiteUpgrade::default() };
-        self.upgrade.or(self.has_offered.then_some(older))
-    }
 }
 
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use crate::server::chat_state::sites::directory::{Class, Record, Value};
 use crate::server::chat_state::sites::outbox::RemoteRequest;
 use crate::server::chat_state::sites::references::{FileCopy, with_references};
 use crate::server::chat_state::sites::rows::{Body, Row};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_9};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::services::files::is_durable;
 
 /// How long a home waits for the files of a new message before it refuses it.
@@ -137,9 +137,7 @@ impl Localiser<'_, '_> {
             return Some(());
         }
         let said = storage.messages.message(room_id, row.target).ok()?;
-        let Some(said) =
-            said.filter(|said| said.kind() == Kind::Chat && storage.now.has_rules(V0_9))
-        else {
+        let Some(said) = said.filter(|said| said.kind() == Kind::Chat) else {
             files.clear();
             return Some(());
         };

@@ -3,8 +3,6 @@
 
 use crate::domain::content::settings::is_of_logins;
 use crate::server::chat_state::settings::{Choice, SiteLogins};
-use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::{LogEngine, settings};
 
 fn of_all_sites(engine: &LogEngine) -> impl Iterator<Item = &SiteLogins> {
@@ -17,11 +15,10 @@ pub(crate) fn chosen_logins(engine: &LogEngine) -> impl Iterator<Item = (&String
     of_all_sites(engine).flat_map(|it| &it.choices).filter(|it| is_of_logins(it.0))
 }
 
-/// What the record of this site should say. `None` while one of its servers would drop that.
-pub(super) fn own(engine: &LogEngine) -> Option<Box<SiteLogins>> {
+/// What the record of this site should say.  
+pub(super) fn own(engine: &LogEngine) -> Box<SiteLogins> {
     let mut choices = settings::choices(engine);
     choices.retain(|name, _| is_of_logins(name));
     let readers = if choices.is_empty() { 0 } else { of_all_sites(engine).count() };
-    (engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none())
-        .then(|| SiteLogins { choices, readers }.into())
+    SiteLogins { choices, readers }.into()
 }

@@ -44,6 +44,8 @@ pub(super) struct Mesh {
     pub(super) absent: BTreeMap<String, (Instant, Instant)>,
     /// What each site has last said of its version.
     pub(super) protocols: BTreeMap<String, Protocol>,
+    /// The sites whose refusal has been logged.
+    too_old: BTreeSet<String>,
 }
 
 /// Introduces this site to `site` on `conn`.
@@ -117,6 +119,16 @@ impl Mesh {
         self.ended.extend(self.links.remove_entry(site).map(|it| it.0));
     }
 
+    /// Ends the link to `site`, whose leader runs a version before 0.9.
+    pub(super) fn refuse_old_site(&mut self, site: &str, cx: &mut Context) {
+        if self.too_old.insert(site.into()) {
+            log::warn!(
+                "the site {site} runs a version before 0.9, and gets no link; stop all its servers, and start them with this version"
+            );
+        }
+        self.close(site, "the site runs a version before 0.9", cx);
+    }
+
     /// The link to `site`, unless it is a detour.
     pub(super) fn direct(&self, site: &str) -> Option<&Link> {
         self.links.get(site).filter(|it| it.detour.is_none())
@@ -154,7 +166,9 @@ impl Mesh {
             (own, other) if (own == Protocol::New) == (other == Protocol::New) => return Ok(()),
             (Protocol::Ready, _) => _ = cx.append(Change::Turn(Turn::Epoch(cx.step.wall_ms))),
             (_, Protocol::Old) if is_news => {
-                log::warn!("the site {name} gets no link until all its servers run version 0.5");
+                log::warn!(
+                    "the site {name} gets no link yet; if it runs a version before 0.9, stop all its servers, and start them with this version"
+                );
             }
             _ => {}
         }

@@ -26,7 +26,6 @@ use crate::server::chat_state::sites::directory::{Class, Record, Subject};
 use crate::server::chat_state::sites::standing::{Site, Turn};
 use crate::server::chat_state::sites::survey::Survey;
 use crate::server::chat_state::sites::views::Router;
-use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect};
 use crate::server::core::{Core, Handled, Request, not_ready};
@@ -202,7 +201,7 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         Order::Remove { .. } | Order::Move { .. } if !sites.has_rules(V0_5) => {
             return Err(Denial::SiteBecause((
                 Cause::NeedsUpgrade,
-                "a hand-over needs version 0.5 on all servers of all sites",
+                "a hand-over needs all sites to have linked once since the upgrade",
             )));
         }
         Order::Remove { name, .. } => {
@@ -213,12 +212,6 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         }
         Order::Move { .. } => return Err(Denial::Site("only accounts, rooms and sites move")),
         Order::Resume => Turn::Resume(own),
-        Order::Rejoin { .. } if engine.log.member_before(RULES_0_6_SINCE).is_some() => {
-            return Err(Denial::SiteBecause((
-                Cause::NeedsUpgrade,
-                "this needs version 0.6 on all servers",
-            )));
-        }
         Order::Rejoin { name, other, last } => Turn::Rejoin {
             first: Box::new((name, Site { chat: other.1.chat, ..own })),
             other,
@@ -313,7 +306,7 @@ pub(super) fn own_site(engine: &LogEngine, core: &Core) -> Site {
         .clone()
         .or_else(|| Some(format!("{scheme}://{}/", own.first()?)))
         .unwrap_or_default();
-    site.logins = super::logins::own(engine);
+    site.logins = Some(super::logins::own(engine));
     site.cluster = engine.log.cluster_id().unwrap_or_default();
     if site.is_fixed { site } else { Site { addresses: own, ..site } }
 }

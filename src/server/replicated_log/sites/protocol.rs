@@ -19,7 +19,7 @@ const LEAP_MS: u64 = 10_000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Protocol {
-    /// A server of the site runs version 0.4.
+    /// The log has no MIGRATE yet.
     #[default]
     Old,
     Ready,

@@ -32,14 +32,16 @@ const FRESH: Duration = Duration::from_secs(10);
 /// The longest time without a timestamp in the log, in milliseconds.
 const QUIET_MS_MAX: u64 = 5 * 60 * 1000;
 
-/// A HEARTBEAT of a server with a replicated log. The released content has no field for the state of the clock, or of the service.
+/// A HEARTBEAT of a server with a replicated log.  
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LogHeartbeat {
     #[serde(flatten)]
     pub(crate) heartbeat: Heartbeat,
-    /// The clocks of older servers count as confirmed, so that a rolling upgrade is no jump.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) clock_unconfirmed: bool,
+    /// Whether the sender knows a leader.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_leader: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) service: Option<ServiceReport>,
 }

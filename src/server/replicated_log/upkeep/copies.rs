@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Raft compares the terms of entries, not their contents. So it does not notice a log with changed texts and valid
-//! checksums. Each server sends the [head](ReplicatedStorage::head) of its hash chain in its heartbeats; version 0.1 sends a CRC.
+//! checksums. Each server sends the [head](ReplicatedStorage::head) of its hash chain in its heartbeats. A server that has lost its chain sends a CRC.
 //! A server that differs from a majority of the voters discards its log and fetches theirs.
 //!
 //! Price: 24 bytes per entry, for the last [`KEPT`] entries.
@@ -17,7 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::Appender;
-use crate::domain::content::{Release, StorageStatus, TermStart};
+use crate::domain::content::{StorageStatus, TermStart};
 use crate::domain::{Index, Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
@@ -25,9 +25,6 @@ use crate::server::step::Step;
 
 /// The number of hashes kept: a follower that lags by fewer entries can still be compared.
 const KEPT: usize = 1 << 16;
-
-/// The first release that has the hash chain.
-const CHAIN_SINCE: Release = Release(0, 2);
 
 /// The hashes of the entries up to some index.
 #[derive(Clone, Copy, Debug)]
@@ -118,7 +115,7 @@ impl Copies {
         is_outvoted.then(|| format!("most servers have applied other entries up to {seq}"))
     }
 
-    /// Leader: starts the hash chain again if a server has lost it in version 0.1, once no member runs that version.
+    /// Leader: starts the hash chain again if a server has lost it in version 0.1.
     pub(crate) fn start_chain_if_lost(
         &mut self,
         appender: &mut Appender,
@@ -130,7 +127,7 @@ impl Copies {
             self.said.values().any(|said| said.head.is_none() && said.applied >= since)
         });
         let is_under_way = (storage.applied() + 1..=log.last()).contains(&self.restarted);
-        if !is_lost || is_under_way || log.member_before(CHAIN_SINCE).is_some() {
+        if !is_lost || is_under_way {
             return;
         }
         let start = TermStart { starts_chain: true, ..TermStart::default() };

@@ -21,20 +21,16 @@
 use serde::Serialize;
 
 use super::Appender;
-use crate::domain::content::{Cause, Release};
+use crate::domain::content::Cause;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::dropped::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Erasure, MessageStorage};
-use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
-/// The first release that knows ERASE.
-const ERASE_SINCE: Release = Release(0, 2);
 /// At most this many messages are read at a tick, because the node is locked meanwhile.
 const READ_MAX: usize = 1000;
 /// The same in bytes of text.
@@ -55,8 +51,6 @@ pub(crate) struct Erased {
     up_to: Index,
     /// The index of the last ERASE. The leader goes on when it has applied it.
     proposed: Index,
-    /// Whether the operator was told that a member does not know ERASE.
-    has_warned: bool,
 }
 
 /// The length of a period, in milliseconds.
@@ -67,11 +61,6 @@ pub(crate) fn period_ms(config: &NodeConfig) -> u64 {
 /// The number of the period that contains the time `ms`.
 pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
     ms / period_ms(config)
-}
-
-/// Why the cluster cannot use ERASE yet, if that is so.
-pub(crate) fn why_not_erase(log: &LogReplica) -> Option<String> {
-    log.why_not_all_run(ERASE_SINCE)
 }
 
 /// An ERASE of the leader in `room_id`.
@@ -89,25 +78,7 @@ impl Erased {
         erase: &impl Serialize,
         step: &Step,
     ) -> Option<Index> {
-        self.append_if_known(appender, erase_entry(core, room_id, erase), step)
-    }
-
-    /// Leader: appends the ERASE `entry`, if all servers know that type. Returns its index.
-    pub(super) fn append_if_known(
-        &mut self,
-        appender: &mut Appender,
-        entry: Message,
-        step: &Step,
-    ) -> Option<Index> {
-        if let Some(reason) = why_not_erase(appender.log) {
-            if !std::mem::replace(&mut self.has_warned, true) {
-                log::warn!(
-                    "cannot drop messages for --retain-room or of a removed account: {reason}"
-                );
-            }
-            return None;
-        }
-        appender.append_own(entry, step)
+        appender.append_own(erase_entry(core, room_id, erase), step)
     }
 
     /// Leader: deletes the next messages or reactions of a removed account.
@@ -174,7 +145,7 @@ impl Erased {
     ) -> Option<()> {
         let (user, storage) = (&erasure.user, appender.storage);
         let next = storage.messages.first_with_reactions(user, &self.room_id);
-        let Some(room_id) = next.filter(|_| storage.now.has_rules(V0_4)).cloned() else {
+        let Some(room_id) = next.cloned() else {
             let proposed =
                 self.append_erase(appender, core, "", &Erase::Finished(erasure.removed), step)?;
             *self = Erased { proposed, ..Erased::default() };

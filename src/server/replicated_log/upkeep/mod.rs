@@ -6,9 +6,9 @@
 //! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
 //! | [`parking`] | moves the ends of quiet rooms to the store |
 //! | [`timers`] | sends reminders and later messages |
-//! | [`trial`] | begins and ends the trial of an upgrade |
+//! | [`old_rules`], [`trial`] | brings an old chat up to the served rules; begins and ends the trial of an upgrade |
 //! | [`machines`] | records the members' addresses and the chat's lineage, and dials the members after a restart |
-//! | [`clocks`], [`copies`] | what the heartbeats of others reveal: a wrong clock, a changed log |
+//! | [`clocks`], [`copies`], [`cut_off`] | what the heartbeats of others reveal: a wrong clock, a changed log, a leader out of reach |
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,6 @@ use self::copies::Hashes;
 use self::erasure::Erased;
 use self::machines::MachineKeeper;
 use super::appender::Appender;
-use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
 use super::commands::presence::NOBODY;
 use super::{LogEngine, settings};
@@ -31,13 +30,16 @@ use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::neighbours::ServerInfo;
+use crate::server::engine::Engine;
 use crate::server::step::Step;
 
 pub(super) mod clocks;
 pub(super) mod compaction;
 pub(super) mod copies;
+mod cut_off;
 pub(super) mod erasure;
 mod machines;
+pub(super) mod old_rules;
 mod parking;
 mod recovery;
 pub(super) mod retention;
@@ -58,7 +60,9 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Upkeep {
     compaction: Compaction,
+    pub(super) cut_off: cut_off::CutOff,
     machines: MachineKeeper,
+    old_rules: old_rules::OldRules,
     pub(super) parker: parking::Parker,
     pub(super) service: service::Service,
     /// Leader: how far it has deleted the messages of a removed account.
@@ -88,8 +92,8 @@ impl Upkeep {
     }
 
     /// Logs every few seconds what this server waits for, if anything.
-    fn tell_what_is_missing(&mut self, log: &LogReplica, blocks: &Blocks, now: Instant) {
-        let Some(missing) = log.waits_for().or_else(|| blocks.waits_for_block()) else {
+    fn tell_what_is_missing(&mut self, missing: Option<String>, now: Instant) {
+        let Some(missing) = missing else {
             if self.wait.take().is_some_and(|(_, told)| told) {
                 log::info!(
                     "this server has stopped waiting: it has a majority, its log and the history that it needs"
@@ -126,7 +130,6 @@ impl LogEngine {
             self.log.retire(step.now);
             return machines::follow_cluster(&mut self.log, core, (0, 0), step);
         }
-        self.pipeline.appender.founds_with_rules = core.settings.outside.is_some();
         count_founders(&mut self.log, core, step);
         note_signs_of_life(&mut self.log, core, step);
         check_ready(&self.storage, &self.log, core, step);
@@ -135,6 +138,7 @@ impl LogEngine {
         // In the tick, `--recover` founds a new cluster, and removes the members of the former one.
         let recovered_end = self.log.log_end();
         self.log.tick(step);
+        self.upkeep.cut_off.watch(&self.log, step.now);
         machines::follow_cluster(&mut self.log, core, recovered_end, step);
         self.upkeep.machines.record(&mut self.log, &self.services.settings, core, step);
         let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
@@ -142,7 +146,7 @@ impl LogEngine {
             // The disks of other servers may work.
             self.log.give_up_lead(step);
         }
-        self.upkeep.tell_what_is_missing(&self.log, &self.blocks, step.now);
+        self.upkeep.tell_what_is_missing(self.waits_for(core), step.now);
         let is_leader = self.log.state() == ServerState::Leader;
         self.services.push.tick(self.storage.applied(), is_leader, step.now);
         if is_leader {
@@ -177,7 +181,9 @@ impl LogEngine {
 
     /// Leader: appends the entries that no client asks for.
     fn append_what_is_due(&mut self, core: &mut Core, step: &Step) {
-        self.appender().found_rules(step);
+        if !self.storage.now.is_served() {
+            return self.leave_old_rules(core, step);
+        }
         self.keep_time(core, step);
         self.keep_trial(core, step);
         settings::push::append_missing_choice(self, core, step);
@@ -220,7 +226,8 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
-        (self.upkeep.trial_entry, self.upkeep.last_forget) = Default::default();
+        (self.upkeep.trial_entry, self.upkeep.last_forget, self.upkeep.old_rules) =
+            Default::default();
         check_ready(&self.storage, &self.log, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
@@ -239,7 +246,12 @@ impl LogEngine {
         let heartbeat = core.failure_detector.heartbeat(None, None);
         let clock_unconfirmed = !self.clocks.is_own_confirmed(step);
         let service = self.upkeep.service.report(&self.log, core, step.now);
-        let beat = LogHeartbeat { heartbeat, clock_unconfirmed, service };
+        let beat = LogHeartbeat {
+            heartbeat,
+            clock_unconfirmed,
+            has_leader: self.log.leader().is_some(),
+            service,
+        };
         core.failure_detector.send_beat(step.cm, &beat);
     }
 }
@@ -255,7 +267,8 @@ pub(crate) fn note_cluster(log: &LogReplica, core: &mut Core) {
 fn check_ready(storage: &ReplicatedStorage, log: &LogReplica, core: &mut Core, step: &Step) {
     // Clients are told the log time, so it must be known first.
     let is_replaced = core.successor().is_some() || core.claimant().is_some();
-    let can_serve = storage.log_time_ms() > 0 && !log.is_removed() && !is_replaced;
+    let can_serve =
+        storage.log_time_ms() > 0 && storage.now.is_served() && !log.is_removed() && !is_replaced;
     let mut others = log.voters().into_iter().filter(|id| *id != core.server_id);
     let is_alone = others.next().is_none() && core.servers.is_empty();
     let leader = log.leader().or_else(|| log.reads_alone().then(|| core.server_id.clone()));

@@ -6,7 +6,6 @@ use super::{Appender, LOOK_INTERVAL, is_due};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::CACHE_BYTES;
 use crate::server::chat_state::messages::parking::PARKED_MAX;
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::step::Step;
 
 /// The tails of all rooms may take this part of the cache's size: 2 MiB by default, which adds 0.15 s to a start.
@@ -28,7 +27,7 @@ impl Parker {
     pub(super) fn park_when_due(&mut self, appender: &mut Appender, merges: bool, step: &Step) {
         let storage = appender.storage;
         let is_under_way = (storage.applied() + 1..=appender.log.last()).contains(&self.appended);
-        if is_under_way || !storage.now.has_rules(V0_9) {
+        if is_under_way {
             return;
         }
         let bytes_max = (self.cache_bytes.unwrap_or(CACHE_BYTES) / CACHE_SHARE) as u64;

@@ -99,7 +99,7 @@ impl LogEngine {
                 let appender =
                     &mut Appender { storage, log, clocks, notes: &mut pipeline.appender };
                 let entry = erase_entry(core, &room_id, &Erase::Old(forget)).with_id(RETENTION_ID);
-                self.upkeep.erased.append_if_known(appender, entry, step);
+                appender.append_own(entry, step);
             }
         }
     }

@@ -1,11 +1,11 @@
 //! The leader begins the [trial](crate::server::chat_state::upgrade::trial) of an upgrade, and ends it after seven days.
 //!
 //! ```text
-//!   a server runs 0.8 ── all run 0.9 ──▶ on trial ── seven days, or FINISH_UPGRADE ──▶ RULES_0_9
-//!                     ◀── one goes back ─┘
+//!   a server is older ── all are new ──▶ on trial ── seven days, or FINISH_UPGRADE ──▶ the entry of the new rules
+//!                     ◀─ one goes back ──┘
 //! ```
 //!
-//! Among sites, only the first site has a trial, and it waits for the servers of all sites. Each other site appends its `RULES_0_9`
+//! Among sites, only the first site has a trial, and it waits for the servers of all sites. Each other site appends that entry
 //! when it hears that the first site has done so.
 
 use super::LogEngine;
@@ -16,7 +16,6 @@ use crate::domain::refusal_text::{RefusalText, text};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::upgrade::trial::{CANCELLED_ID, Trial, mark_id};
 use crate::server::chat_state::upgrade::{HELD_BACK, NEWEST, TRIAL_OVER_ID};
 use crate::server::core::Core;
@@ -75,17 +74,11 @@ pub(crate) fn finishing_entry(sender: &str) -> Message {
 }
 
 /// What the first site has said, if this is another site.
-fn of_first_site(sites: &SitesStatus) -> Option<SiteUpgrade> {
+pub(super) fn of_first_site(sites: &SitesStatus) -> Option<SiteUpgrade> {
     sites.links.iter().find(|link| link.site == sites.first)?.upgrade
 }
 
 impl LogEngine {
-    /// Whether the newest rules are still to begin. A chat that another program embeds has no trial until it uses a feature of version 0.5.
-    fn has_unfinished_upgrade(&self, core: &Core) -> bool {
-        let now = self.storage.now;
-        !now.has_rules(NEWEST) && (core.settings.outside.is_some() || now.has_rules(V0_5))
-    }
-
     /// The most important obstacle, if there is any.
     pub(crate) fn upgrade_obstacle(&self) -> Option<Obstacle> {
         use Obstacle::{FirstSite, OldServer, OldSite, UnheardServer, UnheardSite};
@@ -107,7 +100,7 @@ impl LogEngine {
 
     /// Leader: appends the entry that is due, if any.
     pub(super) fn keep_trial(&mut self, core: &Core, step: &Step) {
-        if self.has_unfinished_upgrade(core)
+        if !self.storage.now.has_rules(NEWEST)
             && self.storage.applied() >= self.upkeep.trial_entry
             && let Some(entry) = self.due_for_trial(core.server_id.as_str(), step)
         {
@@ -148,7 +141,6 @@ impl LogEngine {
     }
 
     /// What this site tells the others.
-    #[cfg(feature = "sites")]
     pub(crate) fn site_upgrade(&self) -> SiteUpgrade {
         let releases = self.log.member_releases().map(|(_, release)| release);
         let known: Vec<_> = releases.chain([Some(NEWEST.since())]).collect();
@@ -163,7 +155,9 @@ impl LogEngine {
 
     /// For operators and admins. `None` if the upgrade is finished.
     pub(crate) fn upgrade_status(&self, core: &Core) -> Option<Box<UpgradeStatus>> {
-        if !self.has_unfinished_upgrade(core) || self.storage.applied() == 0 {
+        if self.storage.now.has_rules(NEWEST)
+            || !(self.storage.now.is_served() || self.waits_for_end_of_trial(core))
+        {
             return None;
         }
         let of_first = sites::describe(self).as_ref().and_then(of_first_site);

@@ -49,7 +49,7 @@ pub fn history(data: &[u8]) {
             entry(Kind::Noop).with_id("blocks-100"),
         ] {
             entry.seq = changed.applied().checked_add(1);
-            changed.apply(&entry.into());
+            changed.apply_entry(&entry.into());
         }
     }
     let said = Message::of(Kind::Chat, "bob").in_room("lobby");

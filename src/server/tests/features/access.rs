@@ -4,8 +4,8 @@ use super::accounts::{welcomed, with_password};
 use super::*;
 use crate::domain::Content;
 use crate::domain::content::{
-    AccessChange, AccountContent, DiscoveryContent, Kick, Mode, ModeChange, Position, Role, Rule,
-    Status, TopicChange, UsersRequest,
+    AccessChange, AccountContent, ClusterStatus, DiscoveryContent, Kick, Mode, ModeChange,
+    Position, Role, Rule, TopicChange, UsersRequest,
 };
 use crate::server::test_cluster::add_account;
 
@@ -190,7 +190,8 @@ fn in_a_read_only_room_moderators_and_invited_accounts_write_and_in_an_archived_
     assert_eq!(writers(&mut cluster, "b"), [true, true, true, false]);
     change(&mut cluster, &mona, AccessChange::Archived);
     assert_eq!(writers(&mut cluster, "c"), [false; 4]);
-    let status: Status = cluster.step(&"n1".into(), |node, step| node.status("", step));
+    let status: ClusterStatus =
+        cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     assert_eq!(status.rooms[0].messages, 7);
     change(&mut cluster, &mona, AccessChange::Open);
     assert_eq!(writers(&mut cluster, "d"), [true; 4]);

@@ -211,7 +211,7 @@ fn who_guesses_has_to_pause_and_is_told_how_long() {
     welcomed(&mut cluster, &alice);
     cluster.advance(1000);
     assert_eq!(guess(&mut cluster).code, "WRONG_PASSWORD");
-    let status = cluster.step(&"n1".into(), |node, step| node.status("", step));
+    let status = cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     let logins = status.logins.unwrap();
     assert_eq!((logins.waiting, logins.refused, logins.wrong), (0, 1, 5));
     let (token, content) = token(1, None);
@@ -432,7 +432,7 @@ fn an_account_has_only_so_many_sessions_even_if_they_log_in_at_once() {
     assert_eq!((count("ACK"), count("ERROR TOO_MANY_LOGINS")), (SESSIONS_MAX, 5), "{told:?}");
     let late = log_in(&mut cluster, SESSIONS_MAX + 5);
     assert_eq!(error(&mut cluster, &late).code, "TOO_MANY_LOGINS");
-    let status = cluster.step(&"n1".into(), |node, step| node.status("", step));
+    let status = cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     assert_eq!(status.logins.unwrap().refused, 6);
     let known = told.iter().position(|codes| *codes == ["ACK"]).unwrap();
     cluster.hang_up(&many[known]);

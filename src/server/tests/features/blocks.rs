@@ -246,7 +246,7 @@ fn a_client_whose_replay_waits_is_told_if_a_snapshot_has_dropped_its_messages() 
     cluster.heal();
     cluster.advance(5000);
     let n2 = engine(&cluster, "n2");
-    let dropped = n2.storage.room("lobby").unwrap().forgotten();
+    let dropped = n2.storage.forgotten_in("lobby");
     assert!(
         n2.snapshots.installed == 1 && n2.snapshots.forgot == 0 && (1..60).contains(&dropped),
         "{dropped}"

@@ -1,6 +1,6 @@
 //! What a wrong clock does to retention, timers and logins. The simulator and the model let clocks jump at random.
 
-mod upgrade;
+mod longer_rooms;
 
 use std::time::Duration;
 
@@ -265,11 +265,11 @@ fn a_login_that_only_seemed_to_expire_works_again_after_the_correction() {
         let mut chat = Chat::new(&["n1"], false);
         chat.give_token(2, Some(30 * DAY_MS));
         chat.restart_at(TODAY_MS + DAY_MS / 2);
-        assert_eq!(chat.state().now.rules.oldest_reader(), "0.6", "nothing has expired");
+        assert!(is_valid(&chat));
         chat.restart_at(TODAY_MS + YEAR_MS);
-        assert_eq!((chat.state().now.rules.oldest_reader(), is_valid(&chat)), ("0.8", false));
+        assert!(!is_valid(&chat));
         let snapshot = chat.state().to_snapshot();
-        assert!(snapshot.starts_with(b"{\"version\":11,"));
+        assert!(snapshot.starts_with(b"{\"version\":12,"));
         let loaded = ReplicatedStorage::from_snapshot(&snapshot[..]).unwrap();
         assert_eq!(loaded.now.removal_ms(), chat.state().now.removal_ms());
         chat.run(wrong_for_ms);

@@ -88,7 +88,10 @@ fn the_messages_of_a_removed_account_are_deleted_although_the_leader_dies() {
         assert!(storage.next_erasure().is_none() && storage.rules("zoo").unwrap().topic.is_none());
     }
     let storage = &cluster.node("n1").log_engine().unwrap().storage;
-    assert_eq!(storage.conversations(&Secret::named("next").session_id(), 0).1.count(), 0);
+    assert_eq!(
+        storage.rights().readable_conversations(&Secret::named("next").session_id(), 0).1.count(),
+        0
+    );
     assert!(got(&mut cluster, &next_owner).iter().filter(|code| *code != "HEARTBEAT").eq(["ACK"]));
     let told = cluster.take(&bob);
     assert_eq!(told.iter().filter(|msg| msg.kind() == Kind::Delete).count(), 201);

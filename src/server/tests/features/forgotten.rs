@@ -1,10 +1,10 @@
 //! What happens to clients and restarted servers when old messages are deleted: `--retain`.
 
+use crate::server::chat_state::store::{self, MessageStore as _};
 use std::time::Duration;
 
 use super::*;
 use crate::domain::content::{HistoryStart, Joined};
-use crate::server::chat_state::Room;
 use crate::server::settings::Retain;
 
 /// Servers of `design` with a leader. They keep what `retain` says, and save a snapshot after `compact_after` entries.
@@ -23,7 +23,7 @@ fn servers(design: &str, ids: &[&str], retain: Retain, compact_after: u64) -> Te
 /// The last message in the lobby that `id` has dropped.
 fn dropped(cluster: &TestCluster, id: &str) -> u64 {
     let storage = &cluster.node(id).log_engine().unwrap().storage;
-    storage.room("lobby").map_or(0, Room::forgotten)
+    storage.forgotten_in("lobby")
 }
 
 fn state_without_messages(cluster: &TestCluster, id: &str) -> (u64, Vec<u8>) {
@@ -64,7 +64,7 @@ fn as_much_is_kept_as_was_asked_for_and_little_more() {
         say_many(&mut cluster, &alice, turn * 50, 50);
         cluster.advance(3000);
         let storage = &cluster.node("n1").log_engine().unwrap().storage;
-        let kept = storage.message_storage().bytes_up_to(u64::MAX);
+        let kept = storage.messages.oldest(store::End::BeforeMs(u64::MAX)).bytes;
         assert!(dropped(&cluster, "n1") == 0 || kept >= 20_000, "{kept}");
         assert!(kept < 25_000, "{kept}");
     }

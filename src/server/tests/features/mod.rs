@@ -310,7 +310,7 @@ fn the_status_shows_how_far_the_copy_is() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.chat(&alice, "lobby", "a");
     let id = "n1".into();
-    let status = cluster.step(&id, |node, step| node.status("", step));
+    let status = cluster.step(&id, |node, step| node.status_for_operator("", step));
     let storage = status.storage.unwrap();
     assert_eq!((storage.applied, storage.digest.len()), (5, 8));
 }

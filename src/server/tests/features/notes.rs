@@ -26,7 +26,7 @@ fn topic(text: &str) -> TopicChange {
 
 /// The lobby as the server `id` describes it.
 fn lobby(cluster: &mut TestCluster, id: &str) -> RoomStatus {
-    let status = cluster.step(&id.into(), |node, step| node.status("", step));
+    let status = cluster.step(&id.into(), |node, step| node.status_for_operator("", step));
     status.rooms.into_iter().find(|room| room.room_id == "lobby").unwrap()
 }
 

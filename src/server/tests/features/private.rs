@@ -61,7 +61,7 @@ fn both_users_receive_a_private_message_on_all_connections_and_nobody_else_learn
     assert!(told.contains("NOT_A_MEMBER"), "{told}");
     cluster.chat(&eve, TALK, "c");
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_A_MEMBER"]);
-    let status = cluster.step(&"n1".into(), |node, step| node.status("", step));
+    let status = cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     assert_eq!(status.rooms.len(), 1, "an operator sees the lobby only");
 }
 

@@ -161,7 +161,7 @@ fn the_status_says_how_long_a_record_has_waited_for_the_disk() {
     cluster.chat(&eve, "lobby", "a");
     cluster.advance(2000);
     let wait_ms = |cluster: &mut TestCluster| {
-        cluster.step(&eve.0, |node, step| node.status("", step).disk_wait_ms)
+        cluster.step(&eve.0, |node, step| node.status_for_operator("", step).disk_wait_ms)
     };
     assert!((1800..=2000).contains(&wait_ms(&mut cluster)));
     cluster.set_syncing("n1", true);

@@ -21,7 +21,8 @@ pub(super) fn three() -> TestCluster {
 
 fn storages(cluster: &mut TestCluster) -> Vec<StorageStatus> {
     let ids: Vec<_> = cluster.nodes.keys().cloned().collect();
-    let status = |id| cluster.step(id, |node, step| node.status("", step)).storage.unwrap();
+    let status =
+        |id| cluster.step(id, |node, step| node.status_for_operator("", step)).storage.unwrap();
     ids.iter().map(status).collect()
 }
 

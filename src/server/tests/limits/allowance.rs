@@ -22,7 +22,8 @@ fn nobody_writes_more_in_a_day_than_the_setting_allows() {
         cluster.chat(&bob, "lobby", "b");
         cluster.advance(50);
         assert_eq!(got(&mut cluster, &bob), ["CHAT b", "ACK b"], "others go on");
-        let limits = cluster.step(&"n1".into(), |node, step| node.status("", step)).limits;
+        let limits =
+            cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step)).limits;
         let Limit { now, most, refused } = limits["bytes_per_day"];
         assert!(
             (1_000..1_100).contains(&now) && (most, refused) == (1_000, expected as u64),
@@ -119,7 +120,8 @@ fn guests_fill_only_half_of_the_memory_until_a_message_is_deleted() {
         cluster.chat(&eve, "lobby", "c");
         cluster.advance(50);
         assert_eq!(got(&mut cluster, &eve), ["CHAT c", "ACK c"], "an account may use the rest");
-        let limits = cluster.step(&"n1".into(), |node, step| node.status("", step)).limits;
+        let limits =
+            cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step)).limits;
         assert_eq!(
             limits["history_memory_bytes"],
             Limit { now: 1 << 20, most: 2 << 20, refused: 1 }

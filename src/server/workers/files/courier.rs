@@ -10,16 +10,14 @@ use crossbeam_channel::{Receiver, select};
 use super::keeper::{LOOK_INTERVAL, READ_MAX};
 use super::{FileId, FileService, Reach, files};
 use crate::domain::{Index, ServerState};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 impl FileService<'_> {
     /// The body of `courier`.
     pub(super) fn bring_copies(&self, woken: &Receiver<()>) {
         let (mut done_to, mut reported, mut known) = (0, BTreeSet::new(), None);
         while !self.in_use.is_stopped() {
-            // Reports count only after the migration, and only those of voters.
-            let now =
-                self.look(|engine, _| (engine.storage.now.has_rules(V0_5), engine.log.voters()));
+            // Reports count only under the served rules, and only those of voters.
+            let now = self.look(|engine, _| (engine.storage.now.is_served(), engine.log.voters()));
             if known.replace(now) != known {
                 (done_to, reported) = Default::default();
             }

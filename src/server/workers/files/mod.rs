@@ -87,7 +87,6 @@ impl Shell {
 
 /// A connection may outlast a change of the [places], so each transfer looks for the present ones.
 impl Files for Shell {
-    #[cfg(feature = "slack")]
     fn reserved(&self, path: &str) -> Result<u64, Refused> {
         self.kept().ok_or_else(gone)?.service(self).reserved(path)
     }
@@ -110,7 +109,6 @@ fn gone() -> Refused {
 }
 
 impl Files for FileService<'_> {
-    #[cfg(feature = "slack")]
     fn reserved(&self, path: &str) -> Result<u64, Refused> {
         let (Ticket { file, .. }, _) = self.ticket(path)?;
         // Another server may have made the reservation just now.

@@ -17,10 +17,10 @@ use crate::sim::links::Packet;
 use crate::sim::person::Person;
 use crate::sim::plan::{chance, stream};
 use crate::sim::world::{World, instant};
-use roundtable::client::event::Event as Told;
+use roundtable::client::ClientEvent as Told;
 use roundtable::client::session::Question;
 use roundtable::domain::content::{ErrorContent, JoinRoom};
-use roundtable::domain::{Entry, Index, Message, MessageType, TeamType};
+use roundtable::domain::{Entry, Index, Kind, Message, MessageType};
 use roundtable::server::Design;
 use roundtable::server::settings::Retain;
 use roundtable::storage::history::BlockSource;
@@ -60,7 +60,7 @@ impl World {
         }
         if !session.has_room(ROOM) {
             let history = rng.u32(0..30);
-            self.session(host, |session| session.join_room(ROOM, Some(history)));
+            self.session(host, |session| session.enter_room(ROOM, Some(history)));
             return;
         }
         // Sometimes the second change of a draft is sent before the first one is answered.
@@ -96,12 +96,12 @@ impl World {
         let tags = parent.map_or_default(|it| format!("\u{1}TAGS +draft/reply={it}\u{1}"));
         let text = tags + &text_of(&id, 0);
         self.drafting.drafts.insert(id, Draft { answers, ..Draft::default() });
-        self.session(host, |session| session.send_message(&text, ROOM, now).1);
+        self.session(host, |session| session.say(&text, ROOM, now).1);
     }
 
     fn delete(&mut self, host: Host, id: String) {
         self.drafting.drafts.entry(id.clone()).and_modify(|draft| draft.fate = Fate::Doomed);
-        self.session(host, |session| session.ask(Question::Delete(ROOM.into(), id)));
+        self.session(host, |session| session.put_question(Question::Delete(ROOM.into(), id)));
     }
 
     fn edit(&mut self, host: Host, (index, id): &(Index, String)) {
@@ -122,12 +122,12 @@ impl World {
     }
 
     fn request_change(&mut self, host: Host, id: &str, change: Change, content: &Value) {
-        let team_type = if change == Change::Edit { TeamType::Edit } else { TeamType::React };
+        let kind = if change == Change::Edit { Kind::Edit } else { Kind::React };
         let Some(draft) = self.drafting.drafts.get_mut(id) else { return };
         let of = (id.to_string(), draft.requested.len());
         draft.requested.push((change, Answer::Open));
         let person = self.person(host);
-        let request = Message::team(team_type, &person.user).with_id(format!("{id}-c{}", of.1));
+        let request = Message::of(kind, &person.user).with_id(format!("{id}-c{}", of.1));
         let request = request.in_room(ROOM).with_content(content);
         person.changes.push(Unanswered { request: request.clone(), of });
         self.send_in_room(host, &request);
@@ -135,7 +135,7 @@ impl World {
 
     /// The id of the request is its time.
     fn read_thread(&mut self, host: Host, index: Index) {
-        let request = Message::team(TeamType::Thread, &self.person(host).user).in_room(ROOM);
+        let request = Message::of(Kind::Thread, &self.person(host).user).in_room(ROOM);
         let request = request.with_id(self.agenda.now().to_string());
         self.send_in_room(host, &request.with_content(&json!({"index": index})));
     }
@@ -176,8 +176,8 @@ impl World {
         }
         let Person { screen, changes, user, .. } = &mut self.people[host - self.machines.len()];
         let (drafts, was_in) = (&mut self.drafting.drafts, screen.due.is_some());
-        let noted = match (msg.team_type(), msg.message_id.parse()) {
-            (Some(TeamType::Thread), Ok(asked)) => read_page(msg, asked, drafts),
+        let noted = match (msg.kind(), msg.message_id.parse()) {
+            (Kind::Thread, Ok(asked)) => read_page(msg, asked, drafts),
             _ => screen.receive(msg, drafts),
         };
         if let Err(why) = noted {
@@ -261,7 +261,7 @@ impl World {
     /// The final `reader` reads all drafts, if there are any.
     pub(in crate::sim::world) fn read_drafts(&mut self, reader: Host) {
         if !self.drafting.drafts.is_empty() {
-            self.session(reader, |session| session.join_room(ROOM, Some(u32::MAX)));
+            self.session(reader, |session| session.enter_room(ROOM, Some(u32::MAX)));
         }
     }
 
@@ -271,7 +271,7 @@ impl World {
         let screens: Vec<_> = screens.collect();
         let (users, readers) = screens.split_at(self.plan.clients);
         let engines = self.machines.iter().filter_map(|it| it.running.as_ref()?.node.log_engine());
-        let discarded = engines.filter_map(|it| Some(it.storage.room(ROOM)?.forgotten())).max();
+        let discarded = engines.map(|engine| engine.storage.forgotten_in(ROOM)).max();
         checker::drafts::check(&self.drafting.drafts, readers, users, discarded.unwrap_or(0))
     }
 

@@ -74,7 +74,9 @@ impl World {
         let content: Value = msg.content.parse().unwrap_or_default();
         let is_wanted = |room: &Value| joins.iter().any(|it| *room == it.0.room_id);
         let Some(rooms) = content["rooms"].as_array().filter(|it| it.iter().all(is_wanted)) else {
-            self.session(host, |session| session.move_on("RESUME failed, or has other rooms"));
+            self.session(host, |session| {
+                session.change_server("RESUME failed, or has other rooms")
+            });
             return true;
         };
         let (resumed, others): (Vec<_>, Vec<_>) =

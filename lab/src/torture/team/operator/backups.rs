@@ -2,7 +2,7 @@
 
 use std::{fs, io};
 
-use roundtable::client::query_status;
+use roundtable::client::fetch_status;
 
 use super::{Cluster, Operator, cached_files, pause, spawn};
 use crate::model::driver::{CANNOT_RUN, Checked, Finding};
@@ -15,7 +15,7 @@ const ERASED_MS: u64 = 5000;
 impl Operator {
     fn chat_id(&self) -> Checked<String> {
         let status =
-            query_status(&self.address(0).to_string(), "", None).map_err(io::Error::other)?;
+            fetch_status(&self.address(0).to_string(), "", None).map_err(io::Error::other)?;
         Ok(status.cluster_id.unwrap_or_default().to_string())
     }
 

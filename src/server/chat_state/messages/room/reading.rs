@@ -367,11 +367,6 @@ impl Room {
             })
         });
     }
-
-    /// The answer to `question` for a caller that may wait for the disk; the default if a block cannot be read.
-    pub(in super::super) fn patiently<T: Default>(&self, question: impl FnMut() -> Read<T>) -> T {
-        self.cache.patiently(question).unwrap_or_default()
-    }
 }
 
 /// The last messages and tombstones of `user` with this id in `rows`, with empty texts.

@@ -1,7 +1,4 @@
-//! The tokens that may be older than version 0.8. Their programs take each hit of a search for an exact one, so they get no others.
-//!
-//! As for [version 0.6](super::before_0_6), the entry that begins a version's rules records the present tokens. Version 0.8 has recorded
-//! none, and must read the state during a trial. So until the rules of 0.9 begin, the age of a token's account decides.
+//! Records the tokens that may be older than version 0.8, as version 0.9 does. No request depends on it, but all servers must have the same state.
 
 use super::Account;
 use crate::domain::Index;
@@ -27,22 +24,5 @@ impl ReplicatedStorage {
         self.people.accounts.change_where(is_old, |account| {
             account.tokens_before_0_8 = Some(account.tokens.keys().copied().collect());
         });
-    }
-
-    /// Whether `token` of the account `name` may be older than version 0.8. `None` is a JWT, which is as old as its account.
-    #[cfg(feature = "web")]
-    pub(crate) fn may_predate_0_8(
-        &self,
-        name: &str,
-        token: Option<crate::domain::TokenId>,
-    ) -> bool {
-        let Some(account) = self.people.account(name) else { return false };
-        match &account.tokens_before_0_8 {
-            Some(recorded) => token.is_none_or(|id| recorded.contains(&id)),
-            None if self.now.has_rules(crate::server::chat_state::upgrade::RulesVersion::V0_9) => {
-                false
-            }
-            None => account.since < self.start_of_0_8(),
-        }
     }
 }

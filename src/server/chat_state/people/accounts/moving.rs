@@ -9,11 +9,6 @@ use crate::server::chat_state::Now;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_8};
 
 impl Account {
-    /// Whether it has something that its owner has chosen, and that version 0.7 would drop.
-    pub(crate) fn needs_rules_0_8(&self) -> bool {
-        !self.language.is_empty() || self.sections.is_some() || self.timed_status.is_some()
-    }
-
     /// Takes the logins that it had at its `former` home, by the entry that is being applied.
     pub(crate) fn take_logins(&mut self, mut former: Self, now: Now) {
         if let Some(mailbox) = &mut former.mail {

@@ -3,7 +3,6 @@
 use super::*;
 use crate::domain::content::{ListedRoom, RoomList};
 use crate::server::chat_state::Overview;
-use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 
 impl Team {
     /// Each room of `user` as `name unread/mentions/unread replies`.
@@ -57,13 +56,12 @@ fn a_message_that_keeps_unread_marks_nothing_and_is_not_counted() {
     let [alice, bob, _] = team.users.clone();
     let write = |team: &mut Team, number: u32, room: &str, text: &str| {
         team.send_as(&bob, &format!("{number}-keep-unread"), ("CHAT", room, json!(text)));
-        team.cluster.node("n3").log_engine().unwrap().storage.now.has_rules(V0_8)
     };
-    assert!(!write(&mut team, 1, "lobby", "lunch?"), "nothing was unread, so 0.7 still fits");
+    write(&mut team, 1, "lobby", "lunch?");
     let root = team.say(&bob, "lobby", "or tea?");
     team.reply(&alice, "lobby", root, "tea");
     team.say(&alice, "alice+bob", "can you sign?");
-    assert!(write(&mut team, 2, "alice+bob", "the price list"));
+    write(&mut team, 2, "alice+bob", "the price list");
     team.say(&alice, "lobby", "@bob now");
     let reply = format!("\u{1}TAGS +draft/reply={root};+roundtable/in-room\u{1}me too");
     write(&mut team, 3, "lobby", &reply);

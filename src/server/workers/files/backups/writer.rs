@@ -9,7 +9,7 @@ use super::abandoned::Abandoned;
 use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::content::settings::is_secret;
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::{NEWEST, OLDEST_SERVED};
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
 use crate::server::workers::files::Reach;
@@ -164,11 +164,9 @@ impl FileService<'_> {
     fn version_of_copy(&self) -> String {
         // The copy may end with an upgrade that is not applied yet.
         if !self.catches_up() {
-            return concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"))
-                .into();
+            return NEWEST.oldest_reader().into();
         }
-        // Version 0.4 cannot decrypt a generation.
-        self.look(|engine, _| engine.storage.now.rules).max(V0_5).oldest_reader().into()
+        self.look(|engine, _| engine.storage.now.rules).max(OLDEST_SERVED).oldest_reader().into()
     }
 
     /// Copies and verifies the log and the history.

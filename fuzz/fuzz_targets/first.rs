@@ -1,3 +1,0 @@
-#![no_main]
-
-roundtable_fuzz::target!(first);
