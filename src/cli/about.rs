@@ -31,8 +31,7 @@ pub(crate) enum AboutCommand {
 
 fn for_completions() -> clap::Command {
     let program = definition().mut_subcommand("user", super::args::user::with_role_names);
-    let program = program.mut_subcommand("settings", super::settings::with_names);
-    program
+    program.mut_subcommand("settings", super::settings::with_names)
 }
 
 pub(super) fn run(command: AboutCommand) -> Result<Outcome, StartError> {

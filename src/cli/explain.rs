@@ -23,7 +23,7 @@ use crate::network::tls::inspection::inspect;
 
 mod chat_address;
 
-/// [`run`]. With `checks` it also fails when an operator should act.
+/// Asks the servers, and prints what they say. With `checks` it also fails when an operator should act.
 pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
     let now_ms = || jiff::Timestamp::now().as_millisecond().unsigned_abs();

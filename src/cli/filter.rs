@@ -267,7 +267,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
             ClientEvent::Acked { .. } => self.settle(),
             ClientEvent::Refused { message_id, code, reason, .. } => {
                 self.fail(&format!("{message_id} was refused: {reason} ({code})"));
-                if self.client.is_message_id(message_id) {
+                if ChatClient::is_message_id(message_id) {
                     self.settle();
                 } else if !self.joined {
                     // The client can do nothing without its room.

@@ -355,7 +355,7 @@ impl ChatClient {
     }
 
     /// Whether `message_id` belongs to a message, not to another request.
-    pub(crate) fn is_message_id(&self, message_id: &str) -> bool {
+    pub(crate) fn is_message_id(message_id: &str) -> bool {
         let number = message_id.rsplit_once('-').map(|(_, number)| number.parse::<u64>());
         number.is_some_and(|number| number.is_ok())
     }

@@ -122,7 +122,7 @@ impl Delivery {
         }
     }
 
-    /// For a delivery in [`News`]: the index by which requests and notices name the message. `None` in the design `ring`.
+    /// The index by which requests and notices name the message. `None` in the design `ring`.
     pub fn index(&self) -> Option<Index> {
         match self.position {
             Some(Position::Sequence(index)) => Some(index),

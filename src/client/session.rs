@@ -74,7 +74,7 @@ pub enum Next {
     /// Keep it.
     #[default]
     Stay,
-    /// Close it and connect to the next server. The session treats it as [lost](Session::lost) already.
+    /// Close it and connect to the next server. The session treats it as [lost](Session::on_lost) already.
     Move {
         /// The reason, as a sentence without a full stop.
         reason: String,

@@ -34,7 +34,7 @@ use crate::server::settings::{
     AckRule, COMPACT_AFTER, ClientLimits, Retain, RoomAge, TAIL_BYTES, parse_age,
 };
 
-/// The settings of a server, from flags, the [environment](crate::cli::run), a file or the defaults. The last four fields follow from the
+/// The settings of a server, from flags, the environment, a file or the defaults. The last four fields follow from the
 /// others; [`resolve`](Self::resolve) sets them.
 #[derive(Args, Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]

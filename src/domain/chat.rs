@@ -48,7 +48,7 @@ impl<'a> Chat<'a> {
     }
 
     /// Converts it to a [`Message`].
-    pub(crate) fn to_message(&self) -> Message {
+    pub(crate) fn to_message(self) -> Message {
         let mut msg =
             Message::of(Kind::Chat, self.sender_id).with_id(self.message_id).in_room(self.room_id);
         msg.content = self.text.into();

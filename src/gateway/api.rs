@@ -8,7 +8,7 @@
 //! The thread that reads the connection answers one request after the other. The connection logs in with its first request, and stays an
 //! ordinary session of the token's account. So the server checks all rights and limits.
 //!
-//! * The session is a [visitor](crate::domain::content::Visits): it joins no room, so nobody is told that it comes and goes.
+//! * The session is a [visitor](crate::domain::content::Accepts::visits): it joins no room, so nobody is told that it comes and goes.
 //! * A token has a few [seats] at each server, each with a session of its own. So any number of requests leaves only these sessions behind.
 //! * An `Idempotency-Key` becomes a [keyed id](crate::domain::keyed_id), which the account stores once.
 //!

@@ -302,8 +302,9 @@ impl Decoder {
         };
         self.framing = Some(framing);
         match framing {
-            Framing::Lines => self.next_line(decode),
-            Framing::WebSocket | Framing::BinaryWebSocket => self.next_line(decode),
+            Framing::Lines | Framing::WebSocket | Framing::BinaryWebSocket => {
+                self.next_line(decode)
+            }
             Framing::LengthPrefixed => self.next_prefixed(decode),
         }
     }

@@ -167,7 +167,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         true
     }
 
-    /// Whether `session` may use `room_id` without joining it: see [`Visits`](crate::domain::content::Visits).
+    /// Whether `session` may use `room_id` without joining it: see [`visits`](crate::domain::content::Accepts::visits).
     fn may_visit(&self, _core: &Core, _session: &str, _room_id: &str) -> bool {
         false
     }

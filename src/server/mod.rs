@@ -46,7 +46,6 @@ pub use crate::domain::ServerState;
 pub use core::failure_detector::FailureDetector;
 pub use core::health_checks::Failover;
 pub use core::neighbours::RingNeighbor;
-pub(crate) use core::time_sync::TimeSync;
 pub use design::Design;
 pub use election::ElectionModule;
 pub use ring::{metadata::MetadataStore, multicast::CausalMulticastHandler};

@@ -12,7 +12,7 @@ pub struct Step<'a> {
     /// The time of the step, for timers.
     pub now: Instant,
     /// The wall clock of the step in milliseconds since 1970, for timestamps that people see; corrected by
-    /// [`TimeSync`](crate::server::TimeSync).
+    /// [`TimeSync`](crate::server::core::time_sync::TimeSync).
     pub wall_ms: u64,
     /// The connections. Every call only queues.
     pub cm: &'a dyn Network,

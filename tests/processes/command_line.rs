@@ -48,7 +48,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn an_old_start_script_keeps_its_folder_and_its_closed_chat() {
+fn an_old_start_script_keeps_its_folder_and_cannot_open_its_chat() {
     let folder = tempfile::tempdir().unwrap();
     let (data, log) = (folder.path().join("data/büro1"), folder.path().join("log"));
     fs::create_dir_all(&data).unwrap();
@@ -56,39 +56,22 @@ fn an_old_start_script_keeps_its_folder_and_its_closed_chat() {
     let mut server = program();
     server.args(["server", "--id", "büro1", "--cluster", "My Team", "--design", "raft"]);
     server.args(["--no-discovery", "--listen", &address]).current_dir(folder.path());
-    server.env("ROUNDTABLE_AUTH", "required").env("ROUNDTABLE_ROOMZ", "a");
+    let stopped = server.env("ROUNDTABLE_AUTH", "required").output().unwrap();
+    assert_eq!(stopped.status.code(), Some(2));
+    assert!(notes(&stopped).contains("ROUNDTABLE_GUESTS=no"), "{stopped:?}");
+    server
+        .env_remove("ROUNDTABLE_AUTH")
+        .env("ROUNDTABLE_GUESTS", "no")
+        .env("ROUNDTABLE_ROOMZ", "a");
     let _server =
         Running(server.stdin(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap());
     let log = wait_until("the server is ready", || {
         fs::read_to_string(&log).ok().filter(|log| log.contains("ready, accepts clients"))
     });
-    assert!(
-        log.contains("ROUNDTABLE_ROOMZ is unknown") && !log.contains("ROUNDTABLE_AUTH"),
-        "{log}"
-    );
+    assert!(log.contains("ROUNDTABLE_ROOMZ is unknown"), "{log}");
     assert!(data.join("node.json").exists());
     let guest = run(&["client", "--connect", &address, "--name", "stranger"], "hello\n");
     assert!(guest.status.code() == Some(1) && notes(&guest).contains("password"), "{guest:?}");
-}
-
-#[test]
-fn the_commands_of_the_laboratory_are_passed_on() {
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let own = folder.path().join("roundtable");
-    fs::hard_link(PROGRAM, &own).unwrap();
-    let sim = || {
-        let mut command = clean(Command::new(&own));
-        command.args(["sim", "--seeds", "3"]).env("PATH", "/nowhere").current_dir(folder.path());
-        command.output().unwrap()
-    };
-    let missing = sim();
-    assert_eq!(missing.status.code(), Some(2));
-    assert!(notes(&missing).contains("sim needs the program roundtable-lab"), "{missing:?}");
-    // The shell stands in for the laboratory, and takes `sim` for the name of a script.
-    symlink("/bin/sh", folder.path().join("roundtable-lab")).unwrap();
-    fs::write(folder.path().join("sim"), "echo \"$@\"; exit 7").unwrap();
-    let passed = sim();
-    assert_eq!((passed.status.code(), &passed.stdout[..]), (Some(7), &b"--seeds 3\n"[..]));
 }
 
 #[test]

@@ -116,7 +116,7 @@ impl Upgrade {
         match *event {
             Event::FinishUpgrade(site) => _ = self.of_sites.insert(site, Progress::Finished),
             Event::Release(ReleaseStep::Upgrade) if HAS_TRIAL => {
-                _ = self.of_sites.insert(0, Progress::OnTrial)
+                _ = self.of_sites.insert(0, Progress::OnTrial);
             }
             Event::BackUp(site) => _ = self.in_backups.insert(site, self.at(site)),
             Event::RollBack(site) | Event::Restore(site) => {

@@ -220,7 +220,7 @@ impl Record {
             }
             ClientEvent::Joined { .. } => self.joined = true,
             ClientEvent::Disconnected { reason } => {
-                self.news.push(format!("disconnected: {reason}"))
+                self.news.push(format!("disconnected: {reason}"));
             }
             ClientEvent::Moved { reason, resent, .. } => {
                 self.news.push(format!("moved: {reason}, {resent} messages sent again"));
@@ -229,7 +229,7 @@ impl Record {
                 self.news.push(format!("reconnected, {resent} messages sent again"));
             }
             ClientEvent::Refused { code, reason, .. } => {
-                self.news.push(format!("{code}: {reason}"))
+                self.news.push(format!("{code}: {reason}"));
             }
             ClientEvent::Ended { reason } => self.news.push(format!("ended: {reason}")),
             ClientEvent::Gap { missing, .. } => self.news.push(format!("gap: {missing}")),

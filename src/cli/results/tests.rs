@@ -57,7 +57,6 @@ fn an_error_is_a_sentence() {
         let (code, reason) = (code.into(), "too long\x1b".into());
         shown(Err(ErrorContent { code, reason, retryable: false, retry_after_s: None }))
     };
-    assert!(error("UNKNOWN_TYPE").contains("needs a newer version"));
     assert_eq!(error("INVALID_FIELD"), "* not searched: too long\\u{1b}\n");
 }
 

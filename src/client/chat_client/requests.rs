@@ -23,7 +23,7 @@ impl ChatClient {
     }
 
     /// Sends `request`, such as an EDIT, a THREAD or another type that ACK answers, and returns its id. It is repeated after a lost connection and
-    /// applied once, like a message, but the outbox does not keep it. After [`accept`](Self::accept), its answer is [`News::Answer`](crate::client::News::Answer).
+    /// applied once, like a message, but the outbox does not keep it. Its answer is [`ClientEvent::Answer`](crate::client::ClientEvent::Answer).
     pub fn request(&self, request: Message) -> Result<String, SendError> {
         self.submit(request, false)
     }

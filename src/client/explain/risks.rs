@@ -208,11 +208,11 @@ mod tests {
 
     #[test]
     fn servers_of_two_versions_are_named() {
-        let new = || json!({"version": "0.4.0"});
+        let new = || json!({"version": "0.10.0"});
         assert_eq!(told(&[new(), new()]), "");
         assert_eq!(
-            told(&[new(), json!({})]),
-            "An upgrade is not finished: 0.3 or older on n2; 0.4.0 on n1."
+            told(&[new(), json!({"version": "0.9.0"})]),
+            "An upgrade is not finished: 0.10.0 on n1; 0.9.0 on n2."
         );
     }
 }

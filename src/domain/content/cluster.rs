@@ -28,7 +28,7 @@ pub(crate) enum JoinAck {
     },
 }
 
-/// The state of a server's replicated log, in [`Status`](super::Status).
+/// The state of a server's replicated log, in [`ClusterStatus`](super::ClusterStatus).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderStatus {
     /// The commit index.

@@ -299,14 +299,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_skipped_order_keeps_its_released_form_and_its_cause() {
+    fn a_skipped_order_keeps_its_cause() {
         let skipped = Progress::Skipped(Skip::no_place());
-        let released = r#"{"progress":{"skipped":"it has no --backup-to"}}"#;
-        let current = serde_json::to_string(&Ordered::new(skipped.clone())).unwrap();
-        assert_eq!(current, released.replace("}}", r#"},"cause":"no_backup_place"}"#));
-        for json in [released, &current] {
-            let ordered: Ordered = serde_json::from_str(json).unwrap();
-            assert_eq!(ordered.into_progress(), skipped);
-        }
+        let json = serde_json::to_string(&Ordered::new(skipped.clone())).unwrap();
+        assert_eq!(
+            json,
+            r#"{"progress":{"skipped":"it has no --backup-to"},"cause":"no_backup_place"}"#
+        );
+        assert_eq!(serde_json::from_str::<Ordered>(&json).unwrap().into_progress(), skipped);
     }
 }

@@ -113,6 +113,7 @@ pub(crate) struct Devices {
 /// A lasting login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_field_names, reason = "the name on the wire")]
 pub(crate) struct Device {
     /// The id of its token.
     pub token: TokenId,

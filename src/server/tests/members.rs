@@ -249,6 +249,9 @@ fn without_a_leader_the_members_are_listed_and_not_changed() {
 fn a_leader_that_dies_with_the_question_is_not_waited_for() {
     let mut cluster = three("raft");
     let (asked, leader) = (follower(&cluster), leader(&cluster));
+    // The asked server misses some entries, so the third server will lead.
+    cluster.stall(&leader, &asked, true);
+    cluster.member(&leader, "alice", "lobby");
     cluster.stall(&asked, &leader, true);
     let operator = cluster.connect(&asked);
     let msg = Message::of(Kind::Member, "").with_id("m").with_content(&remove(&leader));
@@ -259,7 +262,7 @@ fn a_leader_that_dies_with_the_question_is_not_waited_for() {
     told.retain(|msg| msg.kind() != Kind::Heartbeat);
     let refused: ErrorReply = told[0].content.parse().unwrap();
     assert_eq!((refused.code.as_str(), refused.retryable), ("CHANGE_REFUSED", true));
-    assert_eq!(refused.cause(), Cause::Unanswered);
+    assert_eq!(refused.cause(), Cause::Unanswered, "{}", refused.reason);
     assert!(refused.reason.starts_with("the leader changed"), "{}", refused.reason);
     assert_eq!(voters(&list(&mut cluster, &asked)), IDS);
 }

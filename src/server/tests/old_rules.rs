@@ -81,7 +81,7 @@ fn a_trial_of_0_9_keeps_its_way_back_until_the_operator_finishes_it() {
             "{said}"
         );
     }
-    assert_eq!(order(&mut cluster, Kind::FinishUpgrade, &json!({})), json!({}));
+    assert_eq!(order(&mut cluster, Kind::FinishUpgrade, &json!({}))["reason"], Value::Null);
     assert_eq!(states(&cluster), [("0.9", true); 3]);
 }
 

@@ -1,4 +1,4 @@
-//! The thread `time-sync`: asks the time servers for [`TimeSync`](crate::server::TimeSync).
+//! The thread `time-sync`: asks the time servers for [`TimeSync`](crate::server::core::time_sync::TimeSync).
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};

@@ -372,8 +372,7 @@ impl Socket<'_, '_> {
     fn reply_in(&mut self, payload: Map<String, Value>) -> Outcome<Reply> {
         let (args, seats) = (Arguments::from(payload), self.feed.client.seats);
         let public = responses::is_public(&args);
-        let message =
-            self.ids.convert(seats, &args, "text", public)?;
+        let message = self.ids.convert(seats, &args, "text", public)?;
         Ok(Reply { text: message.text, public, replaces: false, panel: message.panel })
     }
 

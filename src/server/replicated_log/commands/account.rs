@@ -78,16 +78,14 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, core, msg, &asked)?;
-    if restricted {
-        if !matches!(
+    if restricted
+        && !matches!(
             asked,
             AccountContent::Add { role: Role::Guest, .. }
                 | AccountContent::Role { role: Role::Guest, .. }
-        ) {
-            return Err(text!("only the role guest can be restricted")
-                .invalid(&msg.message_id)
-                .into());
-        }
+        )
+    {
+        return Err(text!("only the role guest can be restricted").invalid(&msg.message_id).into());
     }
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, core, msg, &asked, webhook)?;

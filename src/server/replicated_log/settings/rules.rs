@@ -17,7 +17,6 @@ use crate::server::settings::{
 
 /// See the module.
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub(crate) struct Rules {
     pub(super) takes_guests: bool,
     is_registration_open: bool,

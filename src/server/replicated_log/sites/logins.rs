@@ -16,9 +16,9 @@ pub(crate) fn chosen_logins(engine: &LogEngine) -> impl Iterator<Item = (&String
 }
 
 /// What the record of this site should say.  
-pub(super) fn own(engine: &LogEngine) -> Box<SiteLogins> {
+pub(super) fn own(engine: &LogEngine) -> SiteLogins {
     let mut choices = settings::choices(engine);
     choices.retain(|name, _| is_of_logins(name));
     let readers = if choices.is_empty() { 0 } else { of_all_sites(engine).count() };
-    SiteLogins { choices, readers }.into()
+    SiteLogins { choices, readers }
 }

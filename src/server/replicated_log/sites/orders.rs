@@ -306,7 +306,7 @@ pub(super) fn own_site(engine: &LogEngine, core: &Core) -> Site {
         .clone()
         .or_else(|| Some(format!("{scheme}://{}/", own.first()?)))
         .unwrap_or_default();
-    site.logins = Some(super::logins::own(engine));
+    site.logins = Some(super::logins::own(engine).into());
     site.cluster = engine.log.cluster_id().unwrap_or_default();
     if site.is_fixed { site } else { Site { addresses: own, ..site } }
 }

@@ -21,10 +21,10 @@ use crate::domain::content::Heartbeat;
 use crate::domain::content::operation::ClockJump;
 use crate::domain::timestamp::{AHEAD_MS_MAX, is_jump};
 use crate::domain::{Kind, Message, NodeId};
-use crate::server::TimeSync;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::jumps::{CONFIRMATION_ID, LONG_WAIT_MS, SHORT_WAIT_MS};
 use crate::server::core::Core;
+use crate::server::core::time_sync::TimeSync;
 use crate::server::step::Step;
 
 /// How long the clock in a heartbeat counts.

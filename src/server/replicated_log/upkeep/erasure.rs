@@ -71,7 +71,6 @@ pub(super) fn erase_entry(core: &Core, room_id: &str, erase: &impl Serialize) ->
 
 impl Erased {
     fn append_erase(
-        &mut self,
         appender: &mut Appender,
         core: &Core,
         room_id: &str,
@@ -122,7 +121,7 @@ impl Erased {
             read < READ_MAX && bytes < READ_BYTES_MAX && own.len() < ERASED_MAX
         });
         for seq in own {
-            let erased = self.append_erase(appender, core, &room_id, &Erase::Message(seq), step);
+            let erased = Self::append_erase(appender, core, &room_id, &Erase::Message(seq), step);
             let Some(proposed) = erased else { return };
             self.proposed = proposed;
         }
@@ -147,7 +146,7 @@ impl Erased {
         let next = storage.messages.first_with_reactions(user, &self.room_id);
         let Some(room_id) = next.cloned() else {
             let proposed =
-                self.append_erase(appender, core, "", &Erase::Finished(erasure.removed), step)?;
+                Self::append_erase(appender, core, "", &Erase::Finished(erasure.removed), step)?;
             *self = Erased { proposed, ..Erased::default() };
             return Some(());
         };
@@ -166,7 +165,7 @@ impl Erased {
                 erasures_of_row(&storage.messages, &room_id, user, (entry.seq(), entry.about()))
                     .ok()?
             {
-                self.proposed = self.append_erase(appender, core, &room_id, &erase, step)?;
+                self.proposed = Self::append_erase(appender, core, &room_id, &erase, step)?;
             }
             self.up_to = entry.seq();
         }

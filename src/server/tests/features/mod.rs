@@ -166,14 +166,14 @@ fn one_deletes_ones_own_messages_and_members_are_told() {
     let told = cluster.take(&bob).pop().unwrap();
     assert_eq!((told.message_id.as_str(), told.sender_id.as_str()), ("a", "alice"));
     assert_eq!(told.seq, chat.seq, "it names the place of the message");
-    assert_eq!(told.position, Some(Position::Sequence(8)), "and moves its members on");
+    assert_eq!(told.position, Some(Position::Sequence(11)), "and moves its members on");
     let content = told.content.text().len();
     assert_eq!(content, 0);
     // Repeated, as if the answer had been lost. This is harmless.
     delete(&mut cluster, &alice, "d", "a");
     assert_eq!(got(&mut cluster, &alice), ["ACK d"]);
     assert_eq!(got(&mut cluster, &bob), [""; 0]);
-    assert_eq!(tell(&cluster, "n1")[4..], ["CHAT a", "DELETE d", "DELETE d"]);
+    assert_eq!(tell(&cluster, "n1")[7..], ["CHAT a", "DELETE d", "DELETE d"]);
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn the_status_shows_how_far_the_copy_is() {
     let id = "n1".into();
     let status = cluster.step(&id, |node, step| node.status_for_operator("", step));
     let storage = status.storage.unwrap();
-    assert_eq!((storage.applied, storage.digest.len()), (5, 8));
+    assert_eq!((storage.applied, storage.digest.len()), (8, 8));
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Several clusters as one chat: real nodes on a simulated network.
 
-mod clicks;
 mod cuts;
 mod features;
 mod homes;
@@ -8,4 +7,5 @@ mod later;
 mod moves;
 mod people;
 mod scale;
+mod too_old;
 mod world;

@@ -37,8 +37,8 @@ pub(super) struct World {
     pub(super) people: BTreeMap<String, Person>,
     /// Packets from the first to the second site are held back, and dials fail.
     pub(super) cuts: BTreeSet<(usize, usize)>,
-    /// A site whose links are those of version 0.6: it must get no click.
-    pub(super) without_clicks: Option<usize>,
+    /// A site whose beats are those of version 0.8.
+    pub(super) too_old: Option<usize>,
     pub(super) traffic: Traffic,
     pub(super) ms: u64,
     seed: u64,
@@ -288,12 +288,9 @@ impl World {
                 self.sites[*to].hang_up(receiver);
                 break;
             };
-            if let Some(old) = self.without_clicks {
-                let json = msg.content.text_or_json().replace("takes_clicks", "unknown");
-                assert!(old != *to || !json.contains(r#"{"click":"#), "{json}");
-                if old == *from
-                    && let Ok(content) = serde_json::from_str::<Value>(&json)
-                {
+            if self.too_old == Some(*from) {
+                let json = msg.content.text_or_json().replace(r#""upgrade""#, r#""unknown""#);
+                if let Ok(content) = serde_json::from_str::<Value>(&json) {
                     msg = msg.with_content(&content);
                 }
             }

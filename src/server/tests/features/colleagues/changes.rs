@@ -93,13 +93,11 @@ fn people_outside_a_room_do_not_slow_down_its_invitations() {
 }
 
 #[test]
-fn quiet_rooms_are_parked_alike_on_all_servers_once_the_upgrade_is_finished() {
+fn quiet_rooms_are_parked_alike_on_all_servers() {
     let mut team = Team::new();
     let [alice, bob, _] = team.users.clone();
     team.say(&alice, "alice+bob", "one");
     team.cluster.advance(3000);
-    assert!(team.state().messages.tail_bytes() > 0);
-    team.done(&alice, "FINISH_UPGRADE", "", json!({}));
     team.say(&alice, "alice+bob", "two");
     team.cluster.advance(3000);
     assert_eq!(team.state().messages.tail_bytes(), 0);

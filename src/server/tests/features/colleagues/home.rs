@@ -58,7 +58,7 @@ fn each_command_refuses_a_user_without_the_right() {
     }
     assert_eq!(
         team.done(&bob, "HOME", "", json!({})),
-        json!({"team": "", "is_new": true, "card": {}, "language": "", "sections": [], "has_quotations": true})
+        json!({"team": "", "is_new": true, "card": {}, "language": "", "browser_language": "", "sections": [], "has_quotations": true, "has_rules_0_9": true})
     );
 
     let secret = team.say(&alice, "alice+carol", "psst");
@@ -162,7 +162,7 @@ fn marks_and_replies_to_the_room_change_what_is_unread() {
 }
 
 #[test]
-fn only_a_chosen_language_switches_the_rules_on_and_only_its_owner_sees_it() {
+fn only_its_owner_sees_a_language() {
     let mut team = Team::new();
     let [alice, bob, _] = team.users.clone();
     let languages = |team: &mut Team, user| {
@@ -170,7 +170,7 @@ fn only_a_chosen_language_switches_the_rules_on_and_only_its_owner_sees_it() {
         json!([home["language"], home["browser_language"], home["team_language"]])
     };
     team.done(&bob, "PROFILE", "", json!({"language": "", "browser_language": "ja"}));
-    assert_eq!(languages(&mut team, &bob), json!(["", null, null]));
+    assert_eq!(languages(&mut team, &bob), json!(["", "ja", null]));
     team.done(&bob, "PROFILE", "", json!({"language": "pt-BR", "browser_language": "ja"}));
     assert_eq!(languages(&mut team, &bob), json!(["pt-BR", "ja", null]));
 
