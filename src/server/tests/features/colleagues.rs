@@ -97,8 +97,15 @@ impl Team {
 
     fn answer(&mut self, user: &End, kind: &str, room: &str, content: Value) -> Value {
         let request = format!("{kind} {content}");
-        let told = self.send(user, kind, room, content);
+        let mut told = self.send(user, kind, room, content);
         let id = format!("r{}", self.last_id);
+        // These servers have no cache, so an answer may wait for many blocks of a parked room.
+        for _ in 0..10 {
+            if told.iter().all(|msg| msg["message_id"] != id) {
+                self.cluster.advance(100);
+                told.extend(self.take(user));
+            }
+        }
         told.iter()
             .rfind(|it| it["message_id"] == id)
             .unwrap_or_else(|| panic!("{request}: {told:?}"))
