@@ -164,15 +164,6 @@ pub fn words(design: &str) -> impl Iterator<Item = String> + use<> {
     words.into_iter()
 }
 
-/// Splits `line` into a command and its argument. `None` if it is text for the room; `//` begins a text that starts with `/`.
-///
-/// This is the rule of earlier releases. The terminal client also allows for capitals, blanks in front, and paths.
-pub fn split(line: &str) -> Option<(&str, &str)> {
-    let rest = line.strip_prefix('/').filter(|rest| !rest.starts_with('/'))?;
-    let (word, argument) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
-    Some((word, argument.trim()))
-}
-
 /// The number with which `words` begin, such as `#3`, and the rest.
 pub(super) fn numbered(words: &str) -> (Option<u64>, &str) {
     let (first, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
@@ -231,12 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_a_command_or_a_text() {
-        assert_eq!(split("/join  my room "), Some(("join", "my room")));
-        assert_eq!(split("/rooms"), Some(("rooms", "")));
-        for text in ["hello /quit", "//quit", "", " /quit"] {
-            assert_eq!(split(text), None, "{text:?}");
-        }
+    fn a_change_of_access_needs_its_argument() {
         assert_eq!(access_change("invite Bob"), Some(AccessChange::Invite("bob".parse().unwrap())));
         assert_eq!((access_change("invite"), access_change("secret")), (None, None));
     }

@@ -128,7 +128,7 @@ impl Source {
         };
         let folder = private_folder(near).map_err(failed)?;
         let manifest = backups.read(&generation, folder.path()).map_err(failed)?;
-        // Version 0.4 went on without a damaged file, and programs may rely on that.
+        // The manifest of format 1 also lists the files that the backup lacks.
         let skips_damage = choice.skip_damaged_files || generation.format == 1;
         let addresses = match backups.read_addresses(&generation) {
             Err(error) if !skips_damage => {

@@ -413,7 +413,7 @@ pub(crate) struct RoomClock {
     /// Whether the replica has caught up with another one since its server started. If not, it is still an incomplete copy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub complete: bool,
-    /// Checksum of all contents: replicas with the same messages have the same value. Absent from earlier versions.
+    /// Checksum of all contents: replicas with the same messages have the same value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checksum: Option<u32>,
     /// Whether the messages were read from the log at the start and no other replica has matched them since.

@@ -23,7 +23,6 @@ use crate::domain::Frame;
 
 /// How often a connection gets the frames that its client is not waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Pace {
     /// Within a second.
     Visible,

@@ -119,8 +119,7 @@ impl Crowd {
         raise_open_files(per_process as u64 + OTHER_FILES)?;
         let cluster = start(settings, watch)?;
         let key = cluster.key().ok_or_else(|| Halt::failed("the cluster has no key"))?;
-        let pages: Vec<_> =
-            (0..people).map(|it| Page::new(it, settings.servers, settings.has_old_page)).collect();
+        let pages: Vec<_> = (0..people).map(|it| Page::new(it, settings.servers)).collect();
         watch.begin("accounts are created")?;
         let users = pages.iter().map(|page| page.user.as_str());
         create_accounts(users, cluster.servers()[0].address(), ClientTls::with_key(key)?, watch)?;
@@ -184,7 +183,7 @@ impl Crowd {
     fn work(&mut self, settings: &Settings, watch: &mut Watch) -> Result<[f64; 2], Halt> {
         let (lasts, people) = (settings.lasts.as_nanos() as u64, self.pages.len() as u64);
         let began = self.sockets.now();
-        self.pages.iter_mut().for_each(|page| page.begin_work(began));
+        self.pages.iter_mut().for_each(Page::begin_work);
         let mut habits: Vec<Habit> = vec![
             (began, settings.crowd_every.as_nanos() as u64 / people, Page::write_to_some),
             (began + lasts / 8, 5 * SECOND, Page::write_to_all),

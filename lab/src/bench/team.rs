@@ -69,8 +69,6 @@ pub(crate) struct Settings {
     pub(crate) events: Vec<Event>,
     /// Whether those people are a [company](super::crowd::company).
     pub(crate) is_company: bool,
-    /// Whether the people act as the page of version 0.4 does.
-    pub(crate) has_old_page: bool,
     /// The measured time for each number.
     pub(crate) lasts: Duration,
     /// The number of servers. Those beyond the third do not vote.

@@ -85,9 +85,6 @@ pub struct TeamArgs {
     /// Measure each number of --people again with this many bots in Socket Mode
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     bots: u8,
-    /// Act as the page of version 0.4 does, for --program of that version
-    #[arg(long)]
-    old_page: bool,
     /// Mean time between two messages of a person in a crowd
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = some_time)]
     crowd_every: Duration,
@@ -149,7 +146,6 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
             events,
             tidy,
             bots,
-            old_page,
             every,
             lasts,
             nodes,
@@ -169,9 +165,8 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
                 crowd_every,
                 looking,
                 events,
-                is_company: !tidy && !old_page,
+                is_company: !tidy,
                 bots: bots.into(),
-                has_old_page: old_page,
                 lasts,
                 servers: nodes.into(),
                 processes: processes.into(),

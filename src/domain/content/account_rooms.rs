@@ -32,7 +32,6 @@ pub struct Follow {
 
 /// ROOMS, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct RoomList {
     /// The rooms and conversations, by name.
     pub rooms: Vec<ListedRoom>,
@@ -44,7 +43,6 @@ pub(crate) struct RoomList {
 /// A room in a [`RoomList`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct ListedRoom {
     /// Its name.
@@ -152,7 +150,6 @@ pub(crate) struct InboxRequest {
 
 /// INBOX, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct InboxPage {
     /// The newest first.
     pub items: Vec<InboxItem>,
@@ -163,7 +160,6 @@ pub(crate) struct InboxPage {
 
 /// Something that concerns an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct InboxItem {
     /// The index of the message or the invitation.
     pub index: Index,
@@ -196,7 +192,6 @@ pub(crate) struct InboxItem {
 /// Why an [`InboxItem`] concerns an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub(crate) enum Reason {
     /// The message mentions it.
     Mention,

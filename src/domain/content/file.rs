@@ -27,7 +27,6 @@ pub struct Upload {
 
 /// A file of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SharedFile {
     /// Its number.
     pub file: Index,
@@ -48,7 +47,6 @@ pub(crate) struct FileNumber {
 
 /// The answer to UPLOAD and DOWNLOAD.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct FilePath {
     /// The number of the file.
     pub file: Index,
@@ -58,7 +56,6 @@ pub(crate) struct FilePath {
 
 /// FILE_SYNCED.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FileSynced {
     /// The number of the file.
     pub file: Index,

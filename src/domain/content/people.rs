@@ -29,7 +29,6 @@ pub(crate) struct PeopleRequest {
 
 /// PEOPLE, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct People {
     /// The accounts, by name.
     pub people: Vec<Person>,
@@ -47,7 +46,6 @@ pub struct People {
 /// An account in [`People`]. A guest is told only the two names, and whether it is a bot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Person {
     /// The user name.
@@ -78,7 +76,6 @@ pub struct Person {
 /// ACCOUNT of a client about its own logins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-#[non_exhaustive]
 pub(crate) enum OwnLogin {
     /// Asks for the name and the role of the account.
     Own,
@@ -104,7 +101,6 @@ pub(crate) enum OwnLogin {
 /// The answer to [`OwnLogin::Devices`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename = "devices")]
-#[non_exhaustive]
 pub(crate) struct Devices {
     /// The lasting logins.
     pub devices: Vec<Device>,
@@ -112,7 +108,6 @@ pub(crate) struct Devices {
 
 /// A lasting login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 #[expect(clippy::struct_field_names, reason = "the name on the wire")]
 pub(crate) struct Device {
     /// The id of its token.

@@ -10,7 +10,6 @@ const ADDRESS_BYTES_MAX: usize = 2048;
 /// PUSH.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Push {
     /// Asks for the public key with which browsers subscribe, and the answer.
     Key {
@@ -31,7 +30,6 @@ pub enum Push {
 
 /// How a browser is reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Subscription {
     /// Its address at the push service.
     pub endpoint: String,

@@ -41,7 +41,6 @@ pub struct Reaction {
 /// UPDATE: the details of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Update {
     /// If it is a reply: the index of the root of its thread.
@@ -98,7 +97,6 @@ pub struct Update {
 /// A change of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Cause {
     /// Its sender has edited it.
     Edit,

@@ -6,7 +6,6 @@ use crate::domain::message::Message;
 
 /// SEARCH from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct SearchRequest {
     /// What the user has typed: words, "phrases", `from:`, `in:`, `before:` and `after:`.
@@ -36,7 +35,6 @@ pub(crate) struct SearchRequest {
 
 /// SEARCH, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SearchPage {
     /// CHATs as in a [`HistoryPage`](super::HistoryPage), but the exact hits first, and in each group the newest first.
     pub messages: Vec<Message>,

@@ -11,7 +11,6 @@ use crate::domain::content::Release;
 // Its name on the wire.
 #[derive(Display, EnumString, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
-#[non_exhaustive]
 pub enum Kind {
     /// A client logs in; between servers: a user came online. Repaired when a link comes up.
     ClientJoin,

@@ -199,7 +199,7 @@ impl<'a> Change<'a> {
             });
             bot.ask(request.clone().with_id(keyed.map_or_else(new_id, |key| key.with(&new_id()))))
         };
-        // The key of the first text is the one that version 0.4 stores, so a repeat is also recognised during an upgrade.
+        // The first text under a key is stored under the key alone. Another text makes the key longer.
         match send(&[&path]) {
             Err(error) if error.cause() == Cause::KeyInUse => send(&[&path, text]),
             answer => answer,

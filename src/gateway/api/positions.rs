@@ -7,7 +7,7 @@
 //! ```
 //!
 //! After a restore, indexes are used again for other entries. The stamp reveals that: the cluster has another id, or a message that the
-//! reader seems to have read is later than the stamp. It has the form of a room, which servers of version 0.3 ignore.
+//! reader seems to have read is later than the stamp. It has the form of a room.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,5 +1,5 @@
 //! Lets an operator's request wait while a thread computes its consequences. The operator gets heartbeats meanwhile, as for any request
-//! that waits, so the commands of earlier releases are checked, too.
+//! that waits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -49,8 +49,7 @@ pub(crate) struct RingHeartbeat {
 /// The part of a [`RingHeartbeat`] that [`Heartbeat`] does not have.
 #[derive(Debug, Deserialize)]
 pub(crate) struct LinkReport {
-    /// Absent if the sender runs version 0.2 or earlier.
-    links: Option<Links>,
+    links: Links,
 }
 
 /// Finds the candidates from the reports of the live servers.
@@ -107,18 +106,13 @@ impl Candidates {
         self.reports.retain(|id, _| live.contains(id));
         self.find_cut_links(core, &live, now);
 
-        let mut ids = live.clone();
-        let reported =
-            self.reports.iter().filter_map(|(id, it)| Some((id, &it.links.as_ref()?.misses)));
+        let mut ids = live;
+        let reported = self.reports.iter().map(|(id, it)| (id, &it.links.misses));
         for (id, misses) in reported.chain([(&core.server_id, &self.misses)]) {
-            // One report names both ends, so the other end may run a version that reports nothing.
+            // One report names both ends of a cut link.
             if !misses.is_empty() {
                 ids.retain(|other| other != id && !misses.contains(other));
             }
-        }
-        // A candidate of such a version would send its probes to servers that stand aside. So none does.
-        if ids.iter().any(|id| self.reports.get(id).is_some_and(|it| it.links.is_none())) {
-            ids = live;
         }
         self.is_on_its_own = ids.is_empty();
         if self.is_on_its_own {
@@ -133,7 +127,7 @@ impl Candidates {
     /// servers notice a crash or a start one after the other.
     fn find_cut_links(&mut self, core: &Core, live: &BTreeSet<NodeId>, now: Instant) {
         let fresh = self.reports.iter().filter(|(id, _)| hears(core, id, now));
-        let heard = fresh.filter_map(|(_, it)| it.links.as_ref()).flat_map(|links| &links.hears);
+        let heard = fresh.flat_map(|(_, it)| &it.links.hears);
         let since = |id: &NodeId| (id.clone(), self.unheard.get(id).copied().unwrap_or(now));
         self.unheard = heard.filter(|id| !live.contains(*id)).map(since).collect();
         let timeout = core.config.timing.detector.server_timeout;

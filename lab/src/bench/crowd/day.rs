@@ -42,8 +42,7 @@ pub(in crate::bench) fn run(
     watch.about(&format!("{people} people, of whom one in four looks"));
     let mut crowd = Crowd::arrive(settings, people, watch)?;
     settings.is_company.then(|| crowd.write_history(watch)).transpose()?;
-    let now = crowd.sockets.now();
-    crowd.pages.iter_mut().for_each(|it| it.begin_work(now));
+    crowd.pages.iter_mut().for_each(Page::begin_work);
     let operator = settings.is_company.then(|| crowd.start_operator()).transpose()?;
     crowd.only_lookers_act = true;
     for &event in &settings.events {

@@ -31,7 +31,6 @@ const MENTIONS: usize = 50;
 /// A page leaves a server that sends nothing for this time after CLIENT_JOIN.
 const SILENCE_MAX: u64 = 1500 * MS;
 pub(super) const STOPPING: &str = "SERVER_STOPPING";
-const POLL_EVERY: u64 = 30 * SECOND;
 const HIDDEN_SPREAD: u64 = 30 * SECOND;
 const HIDDEN_SPREAD_AFTER_SILENCE: u64 = 23 * SECOND;
 const SILENT: &str = "a silent server";
@@ -61,8 +60,6 @@ struct Session {
     /// The log's time and position at the first welcome.
     began: Option<(u64, u64)>,
     requests: usize,
-    /// Whether the server tells of changes. If not, it is older, and this acts as the page of that version, which polls.
-    is_told: bool,
     /// The attempts to connect since the last success.
     tries: u32,
     views: [Option<View>; EVERYBODY + 1],
@@ -75,7 +72,6 @@ struct Session {
 /// When a page repeats its questions.
 #[derive(Debug)]
 struct Timers {
-    poll: u64,
     rooms: u64,
     /// ROOMS and INBOX, after a short wait that gathers the reasons.
     lists: u64,
@@ -113,8 +109,8 @@ pub(super) struct Page {
     pub(super) out: Vec<u8>,
     /// `None` while it does not watch its server.
     pub(super) silence: Option<Silence>,
-    /// The page of version 0.4 neither says what it shows, nor lets others move first.
-    is_old: bool,
+    /// Whether it answers notices. While the crowd arrives, that would slow the arrival and blur the cost of a login.
+    is_at_work: bool,
     number: usize,
     servers: usize,
     rooms: Vec<String>,
@@ -129,7 +125,7 @@ pub(super) struct Page {
 }
 
 impl Page {
-    pub(super) fn new(number: usize, servers: usize, is_old: bool) -> Self {
+    pub(super) fn new(number: usize, servers: usize) -> Self {
         let rooms = (0..ROOMS_OF_PERSON).map(|it| format!("r{}-{it}", number / MEMBERS));
         Self {
             user: user_of(number),
@@ -138,14 +134,14 @@ impl Page {
             place: None,
             out: Vec::new(),
             silence: None,
-            is_old,
+            is_at_work: false,
             number,
             servers,
             rooms: rooms.chain(["general".into()]).collect(),
             is_member: false,
             has_history: false,
             session: Box::default(),
-            timers: Timers { poll: NEVER, rooms: NEVER, lists: NEVER, after_move: NEVER, read: 0 },
+            timers: Timers { rooms: NEVER, lists: NEVER, after_move: NEVER, read: 0 },
             unacked: Vec::new(),
             rng: fastrand::Rng::with_seed(number as u64),
         }
@@ -161,11 +157,7 @@ impl Page {
 
     /// Whether it is hidden, and so asks less.
     fn rests(&self) -> bool {
-        !self.is_old && !self.looks()
-    }
-
-    fn poll_every(&self) -> u64 {
-        if self.rests() { 10 * POLL_EVERY } else { POLL_EVERY }
+        !self.looks()
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -188,13 +180,8 @@ impl Page {
         self.stage = Stage::Leaving;
     }
 
-    /// From now on it answers notices, and polls an older server. Before, that would slow the arrival and blur the cost of a login.
-    pub(super) fn begin_work(&mut self, now: u64) {
-        self.timers.poll = now + self.rng.u64(..self.poll_every());
-        // As if it had been open for long.
-        if !self.session.is_told {
-            self.timers.rooms = now + self.rng.u64(..self.poll_every() * 3 / 2);
-        }
+    pub(super) fn begin_work(&mut self) {
+        self.is_at_work = true;
     }
 
     pub(super) fn write_to_some(&mut self, now: u64, ledger: &mut Ledger) {
@@ -249,8 +236,7 @@ impl Page {
             ledger.note_setback(cause);
         }
         let gives_way = self.is_idle() && self.rests() && cause != STOPPING;
-        let was_patient = self.session.is_told && cause == SILENT;
-        let spread = if was_patient { HIDDEN_SPREAD_AFTER_SILENCE } else { HIDDEN_SPREAD };
+        let spread = if cause == SILENT { HIDDEN_SPREAD_AFTER_SILENCE } else { HIDDEN_SPREAD };
         let wait = if gives_way { self.rng.u64(..spread) } else { 0 };
         self.move_on(now + wait);
     }
@@ -277,18 +263,13 @@ impl Page {
             matches!(self.stage, Stage::In | Stage::Asking | Stage::Joining(_)),
             !self.looks() && self.is_idle(),
         );
-        let is_old = !self.session.is_told;
-        match self.silence.as_mut().filter(|_| is_online).map(|it| it.tick(now, can_wait, is_old)) {
+        match self.silence.as_mut().filter(|_| is_online).map(|it| it.tick(now, can_wait)) {
             Some(Verdict::Ask) => self.ask('x', "HEARTBEAT", None, ""),
             Some(Verdict::Gone) => self.retry(SILENT, now, ledger),
             _ => {}
         }
         if self.stage != Stage::In {
             return;
-        }
-        if now >= self.timers.poll && !self.session.is_told {
-            self.timers.poll = now + self.poll_every();
-            self.poll();
         }
         if now >= self.timers.lists {
             self.ask_lists('x');
@@ -303,7 +284,7 @@ impl Page {
             self.ask_own_data();
             if !self.rests() {
                 self.ask('x', "ROSTER", Some(self.open_room()), "{}");
-                self.session.is_told.then(|| self.poll());
+                self.poll();
             }
         }
         if self.looks()
@@ -340,8 +321,7 @@ impl Page {
             ("ACK", Some(b'c')) => self.acked(number(id, b"c") as usize, now, ledger),
             ("ACK", Some(b'h')) => self.welcomed(body),
             ("ACK", Some(b'j')) => self.joined(body, now),
-            ("ACK", Some(b's')) if !self.is_old => {}
-            ("ACK", Some(b's')) | ("ROOMS", None) if self.timers.poll != NEVER => {
+            ("ROOMS", None) if self.is_at_work => {
                 self.timers.lists = self.timers.lists.min(now + 60 * MS);
             }
             ("ROOMS", Some(b'l')) => self.join(|_| true),
@@ -377,7 +357,6 @@ impl Page {
 
     fn welcomed(&mut self, body: &[u8]) {
         self.stage = Stage::Asking;
-        self.session.is_told = memmem::find(body, br#""tells_changes":true"#).is_some();
         self.session.began.get_or_insert((number(body, br#""log_time":"#), position(body)));
         let positions = self.session.views.each_ref().map(|it| it.as_ref().map(|view| view.last));
         if let Some(after) = positions[0].filter(|_| positions.iter().all(|it| *it == positions[0]))
@@ -440,10 +419,9 @@ impl Page {
     fn enter(&mut self) {
         (self.stage, self.session.tries) = (Stage::In, 0);
         self.unacked.iter().for_each(|it| put(&it.frame, &mut self.out));
-        if !self.is_old {
-            let content = json!({"shows": self.rooms[self.open_room()], "hidden": !self.looks(), "awaits": []});
-            self.ask('x', "HEARTBEAT", None, &content.to_string());
-        }
+        let content =
+            json!({"shows": self.rooms[self.open_room()], "hidden": !self.looks(), "awaits": []});
+        self.ask('x', "HEARTBEAT", None, &content.to_string());
     }
 
     fn show(&mut self, body: &[u8], message: usize, now: u64, ledger: &mut Ledger) {
@@ -466,9 +444,6 @@ impl Page {
         self.session.position = self.session.position.map(|it| it.max(index));
         if room == Some(self.open_room()) {
             self.session.unread = Some(number(body, br#""timestamp":"#));
-        }
-        if self.timers.rooms == NEVER && !self.session.is_told {
-            self.timers.rooms = now + self.rng.u64(self.poll_every()..2 * self.poll_every());
         }
     }
 

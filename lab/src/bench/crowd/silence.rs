@@ -19,10 +19,9 @@ impl Silence {
         Self { heard, asked: None }
     }
 
-    /// A page `can_wait` if it is hidden, and has nothing to send. One that `is_old` belongs to version 0.5 or earlier.
-    pub(super) fn tick(&mut self, now: u64, can_wait: bool, is_old: bool) -> Verdict {
-        let idle = (if is_old { 5000 } else { 12_000 }, 3000);
-        let (ask_after, answer_within) = if can_wait { idle } else { (2000, 1500) };
+    /// A page `can_wait` if it is hidden, and has nothing to send.
+    pub(super) fn tick(&mut self, now: u64, can_wait: bool) -> Verdict {
+        let (ask_after, answer_within) = if can_wait { (12_000, 3000) } else { (2000, 1500) };
         match self.asked {
             None if now >= self.heard + ask_after * MS => {
                 self.asked = Some(now);

@@ -132,7 +132,7 @@ const KINDS: [Kind; 9] = [
     ("common word, in: a quiet room", QUIET_EVERY, |it| it.common_and(&it.room())),
 ];
 
-/// The kinds that find their message by a similar word. An earlier release does not find it.
+/// The kinds that find their message by a similar word.
 const SIMILAR_KINDS: [Kind; 4] = [
     ("later part of a word", 1, |queries| queries.later_part()),
     ("other form of a word", 1, |queries| queries.other_form()),

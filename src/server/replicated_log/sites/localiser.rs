@@ -20,7 +20,7 @@ use crate::server::replicated_log::services::files::is_durable;
 
 /// How long a home waits for the files of a new message before it refuses it.
 const FETCH_MAX: Duration = Duration::from_secs(6 * 3600);
-/// The same where the room's later messages wait, too: for a site of version 0.4, and for a row of another branch.
+/// The same where the room's later messages wait, too: before the sites have [agreed on their rules](super::protocol), and for a row of another branch.
 const BLOCKING_FETCH_MAX: Duration = Duration::from_secs(600);
 
 pub(super) enum Localised {

@@ -68,7 +68,7 @@ impl Page {
         let notice: Value = serde_json::from_slice(body).unwrap_or_default();
         let changed = serde_json::from_value::<Vec<String>>(notice["content"]["changed"].clone());
         let others = changed.ok().filter(|names| !names.contains(&self.user));
-        if others.is_none() && self.session.is_told {
+        if others.is_none() {
             self.ask('x', "ACCOUNT", None, r#"{"kind":"own"}"#);
         }
         if others

@@ -16,7 +16,7 @@ impl Page {
     }
 
     pub(super) fn ask_own_data(&mut self) {
-        self.ask('x', "HOME", None, if self.is_old { "" } else { r#"{"emoji":true}"# });
+        self.ask('x', "HOME", None, r#"{"emoji":true}"#);
         self.ask_about(&if self.has_history {
             self.known_names()
         } else {

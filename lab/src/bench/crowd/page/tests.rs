@@ -21,7 +21,7 @@ fn serve(page: &mut Page, ledger: &mut Ledger, start: u64) -> String {
             let (rooms, position) = (json!(page.rooms), 1 + ledger.count_written());
             for answer in answers {
                 let body = format!(
-                    r#"{{"message_id":{id},"type":"{answer}","room_id":{room},"position":{position},"content":{rooms},"tells_changes":true}}"#
+                    r#"{{"message_id":{id},"type":"{answer}","room_id":{room},"position":{position},"content":{rooms}}}"#
                 );
                 page.hear(body.as_bytes(), now, ledger);
             }
@@ -35,13 +35,13 @@ fn serve(page: &mut Page, ledger: &mut Ledger, start: u64) -> String {
 #[test]
 fn it_sends_what_the_page_sends() {
     let expected: Value = serde_json::from_str(include_str!("requests.json")).unwrap();
-    let (page, ledger) = (&mut Page::new(0, 3, false), &mut Ledger::default());
+    let (page, ledger) = (&mut Page::new(0, 3), &mut Ledger::default());
     page.greet(0);
     serve(page, ledger, 0);
     page.retry("", 10 * SECOND, ledger);
     page.greet(10 * SECOND);
     assert_eq!(serve(page, ledger, 10 * SECOND), expected["move"]);
-    page.timers.poll = 0;
+    page.begin_work();
     assert_eq!(serve(page, ledger, 20 * SECOND), expected["poll"]);
     page.write(page.open_room(), 30 * SECOND, Wait::Neither, ledger);
     assert_eq!(serve(page, ledger, 30 * SECOND), expected["write and read"]);
@@ -53,7 +53,6 @@ fn it_sends_what_the_page_sends() {
         assert_eq!(asked.replace(" PRESENCE", ""), expected[what]);
     }
     page.number = 1;
-    page.timers.poll = NEVER;
     page.retry("", 40 * SECOND, ledger);
     page.greet(40 * SECOND);
     assert_eq!(serve(page, ledger, 40 * SECOND), expected["hidden move"]);
