@@ -2,16 +2,16 @@
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Output, Stdio};
 
 use roundtable::domain::content::ClusterStatus;
 
 use crate::accounts::log_in;
 use crate::support::cluster::{Cluster, free_address};
 use crate::support::wire::RawClient;
-use crate::support::{PROGRAM, ROOM, clean, output_of, program, run, wait_until};
+use crate::support::{ROOM, output_of, program, run, wait_until};
 
 fn text(path: &Path) -> &str {
     path.to_str().unwrap()
