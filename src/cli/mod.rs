@@ -142,7 +142,7 @@ pub(crate) fn parse<C>(
     let matches = command
         .try_get_matches_from_mut(&words)
         .map_err(|error| slips::with_tip(error, &command, &words))?;
-    let server = matches.subcommand_matches("server");
+    let server = matches.subcommand().filter(|(name, _)| *name == "server").map(|(_, given)| given);
     let file = server.and_then(|given| Some((given, given.get_one::<PathBuf>("config")?)));
     let Some((given, file)) = file else { return read(&matches) };
     let refuse = |problem: String| {

@@ -173,7 +173,7 @@ fn one_deletes_ones_own_messages_and_members_are_told() {
     delete(&mut cluster, &alice, "d", "a");
     assert_eq!(got(&mut cluster, &alice), ["ACK d"]);
     assert_eq!(got(&mut cluster, &bob), [""; 0]);
-    assert_eq!(tell(&cluster, "n1")[7..], ["CHAT a", "DELETE d", "DELETE d"]);
+    assert_eq!(tell(&cluster, "n1")[4..], ["CHAT a", "DELETE d", "DELETE d"]);
 }
 
 #[test]
