@@ -15,6 +15,7 @@ use std::collections::VecDeque;
 use self::changes::arrival_of;
 use super::LogEngine;
 use super::appender::{Appender, AppenderNotes};
+use super::commands::presence::NOBODY;
 use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing, Urgency};
 use super::notices::{accepts, deliver};
@@ -186,7 +187,10 @@ impl LogEngine {
 
     /// Queues `entry` of `session` for the leader. `conn` is answered when it is applied.
     pub(super) fn forward(&mut self, conn: ConnId, session: &str, entry: Message, step: &Step) {
-        self.forwards.push(session, self.outgoing(conn, session, entry, step));
+        // Under rules that only replay, the leader refuses this server's own entries, and an operator's `FINISH_UPGRADE` would wait behind them.
+        if conn != NOBODY || self.storage.now.is_served() {
+            self.forwards.push(session, self.outgoing(conn, session, entry, step));
+        }
     }
 
     /// The same for the request of a client, which may be a page whose entries can wait for others.
