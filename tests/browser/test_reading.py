@@ -193,6 +193,7 @@ class Reading(TwoRooms):
         page.js(FREEZE)
         page.click("#rooms a[href='#plans']")
         page.say("back in a minute")
+        page.wait_for(".message:not([data-state='sending']) .body", "back in a minute")
         page.click("#rooms a[href='#lobby']")
         page.wait_for("#title", "lobby")
         page.js("freeze()")
