@@ -15,7 +15,7 @@ use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 /// `👩‍🚀`) and in scripts that join their letters, such as Persian.
 ///
 /// ```
-/// use roundtable::visible::visible;
+/// use roundtable::domain::visible::visible;
 /// assert_eq!(visible("caf\u{e9}\tok"), "caf\u{e9}\tok");
 /// assert_eq!(visible("a\u{1b}[2Jb\nc\u{200b}"), r"a\u{1b}[2Jb\nc\u{200b}");
 /// ```
@@ -32,7 +32,7 @@ pub(crate) fn visible_lines(text: &str) -> String {
 /// Escapes the same characters in `json` as JSON does, on one line. A program that parses it gets the same values.
 ///
 /// ```
-/// use roundtable::visible::visible_json;
+/// use roundtable::domain::visible::visible_json;
 /// assert_eq!(visible_json("[\"a\u{202e}b\"]"), r#"["a\u202eb"]"#);
 /// ```
 pub fn visible_json(json: &str) -> Cow<'_, str> {

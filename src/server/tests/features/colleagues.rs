@@ -38,8 +38,13 @@ struct Team {
 
 impl Team {
     fn new() -> Self {
+        Self::with_cache(0)
+    }
+
+    /// A cache of 0 bytes holds eight blocks, and must hold all that one request needs.
+    fn with_cache(cache_bytes: usize) -> Self {
         let mut cluster = TestCluster::default();
-        cluster.history_bytes = Some((150, 0));
+        cluster.history_bytes = Some((150, cache_bytes));
         Self::with(cluster, |config| {
             (config.design, config.compact_after) = ("sequencer".into(), 20);
         })
@@ -97,15 +102,8 @@ impl Team {
 
     fn answer(&mut self, user: &End, kind: &str, room: &str, content: Value) -> Value {
         let request = format!("{kind} {content}");
-        let mut told = self.send(user, kind, room, content);
+        let told = self.send(user, kind, room, content);
         let id = format!("r{}", self.last_id);
-        // These servers have no cache, so an answer may wait for many blocks of a parked room.
-        for _ in 0..10 {
-            if told.iter().all(|msg| msg["message_id"] != id) {
-                self.cluster.advance(100);
-                told.extend(self.take(user));
-            }
-        }
         told.iter()
             .rfind(|it| it["message_id"] == id)
             .unwrap_or_else(|| panic!("{request}: {told:?}"))

@@ -91,7 +91,7 @@ fn each_command_refuses_a_user_without_the_right() {
 
 #[test]
 fn pins_and_saved_messages_end_with_their_message_or_the_right_to_read_it() {
-    let mut team = Team::new();
+    let mut team = Team::with_cache(16 << 10);
     let [alice, bob, carol] = team.users.clone();
     let mut all: Vec<Index> = (0..22).map(|_| team.say(&alice, "lobby", "keep")).collect();
     team.fill(&alice);
