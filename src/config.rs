@@ -11,7 +11,6 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use crate::domain::Address;
 use crate::domain::NodeId;
@@ -19,8 +18,7 @@ use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 use crate::domain::input::address::SERVER_PORT;
 use crate::domain::input::name;
 use crate::error::StartError;
-use crate::server::settings::Retain;
-use crate::server::settings::Timing;
+use crate::server::settings::{Retain, RoomAge, Timing};
 
 pub(crate) mod addresses;
 mod file;
@@ -85,7 +83,7 @@ impl ServerSettings {
             .extend(self.chat_url.iter().filter_map(|it| it.split('/').nth(2)).map(String::from));
         self.web_host = listed_web_hosts(&self.web_host)?;
         self.check_rooms()?;
-        self.tuning.retain_room.retain(|room| room.age < Duration::MAX);
+        self.check_retain_room()?;
         if self.tls_cert.is_some() != self.tls_key.is_some() {
             return usage("--tls-cert and --tls-key belong together; give both".into());
         }
@@ -106,11 +104,21 @@ impl ServerSettings {
         Ok(())
     }
 
+    fn check_retain_room(&mut self) -> Result<(), StartError> {
+        self.tuning.retain_room.retain(|item| *item != settings::empty_item());
+        RoomAge::must_agree(&self.tuning.retain_room)
+            .or_else(|problem| usage(format!("--retain-room {problem}")))
+    }
+
     /// Refuses settings that the design does not support.
     fn check_design(&self) -> Result<(), StartError> {
         let has_log = self.design.has_one_order();
         let problem = if !has_log && self.tuning.retain != Retain::Everything {
             "keeps all messages, because a server that returns may lack them; remove --retain, or use --design raft"
+        } else if !has_log
+            && (!self.tuning.retain_room.is_empty() || self.tuning.erase_within.is_some())
+        {
+            "deletes no messages; remove --retain-room and --erase-within, or use --design raft"
         } else if !has_log && self.stores.are_used() {
             "has no files, and no automatic backups; remove --files-at and --backup-to, or use --design raft"
         } else if self.design.elects_by_itself() && self.election.is_some() {

@@ -268,12 +268,14 @@ where
     Keyword(PossibleValuesParser::new(names).try_map(|name| name.parse::<T>()))
 }
 
-/// Parses an item of `--retain-room`. A trailing comma makes an empty one, which limits nothing.
+/// Parses an item of `--retain-room`.
 fn room_age(text: &str) -> Result<RoomAge, String> {
-    if trim(text).is_empty() {
-        return Ok(RoomAge { room_id: Name::resembling(""), age: Duration::MAX });
-    }
-    text.parse()
+    if trim(text).is_empty() { Ok(empty_item()) } else { text.parse() }
+}
+
+/// What a trailing comma in `--retain-room` makes. No typed item has the age zero.
+pub(super) fn empty_item() -> RoomAge {
+    RoomAge { room_id: Name::resembling(""), age: Duration::ZERO }
 }
 
 pub(crate) fn guests(text: &str) -> Result<String, String> {

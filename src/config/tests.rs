@@ -1,5 +1,7 @@
 //! Settings from flags and the file: which wins, and what is refused.
 
+use std::time::Duration;
+
 use super::*;
 use crate::cli::args::{Command, definition};
 use crate::domain::NodeId;

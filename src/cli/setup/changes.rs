@@ -101,7 +101,9 @@ pub(super) fn inherit(
     values.retain(|flag, _| install.is_new() && install.get(flag).is_none());
     let waits =
         |flag: &String, _: &mut Text| PLACES.contains(&&**flag) || RETENTION.contains(&&**flag);
+    let kept = rooms_kept_for_ever(&values);
     let waiting = values.extract_if(.., waits).map(|(flag, it)| (flag, Some(it))).collect();
+    values.extend(kept);
     adopt(install, values).map(|()| waiting)
 }
 
@@ -111,10 +113,20 @@ pub(super) fn inherit_missing(
     install: &mut Installation,
     mut values: Values,
 ) -> Result<(), StartError> {
-    values.retain(|flag, _| {
-        install.get(flag).is_none() && flag != "files-at" && !RETENTION.contains(&&**flag)
-    });
+    values.retain(|flag, _| install.get(flag).is_none() && flag != "files-at");
+    let kept = rooms_kept_for_ever(&values);
+    values.retain(|flag, _| !RETENTION.contains(&&**flag));
+    values.extend(kept);
     adopt(install, values)
+}
+
+/// The `retain-room` in another machine's `values`, with the age `forever`. So that flag deletes nothing here, and still spares its rooms
+/// from the chat's `retain`.
+fn rooms_kept_for_ever(values: &Values) -> Option<(String, Text)> {
+    let (flag, Text(list)) = values.get_key_value("retain-room")?;
+    let rooms = list.split(',').filter_map(|item| item.split_once('='));
+    let items: Vec<String> = rooms.map(|(room_id, _)| format!("{room_id}=forever")).collect();
+    Some((flag.clone(), Text(items.join(","))))
 }
 
 fn adopt(install: &mut Installation, values: Values) -> Result<(), StartError> {

@@ -44,6 +44,20 @@ fn lists_may_have_spaces_and_a_trailing_comma() {
 }
 
 #[test]
+fn a_rooms_retention_is_honoured_or_refused() {
+    let rooms = with("--retain-room", "legal=forever,").tuning.retain_room;
+    assert_eq!(rooms, ["legal=forever".parse().unwrap()]);
+    for (flags, words) in [
+        ("--design raft --retain-room legal=1d --retain-room #Legal=forever", "legal twice"),
+        ("--design ring --retain-room lobby=1d", "deletes no messages"),
+        ("--design ring --erase-within 1d", "deletes no messages"),
+    ] {
+        let refusal = refusal(&format!("--id n1 {flags}"));
+        assert!(refusal.contains(words), "{refusal}");
+    }
+}
+
+#[test]
 fn an_address_may_be_pasted_or_lack_its_port() {
     assert_eq!(with("--peers", "a,b").peers, ["a:7001", "b:7001"]);
     assert_eq!(with("--ntp", "time.example").ntp, ["time.example:123"]);

@@ -1,5 +1,6 @@
 //! How much of its log a server keeps: `--retain`.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -84,6 +85,18 @@ const FOREVER: &str = "forever";
 impl RoomAge {
     pub(crate) fn is_forever(&self) -> bool {
         self.age == Duration::MAX
+    }
+
+    /// Refuses a list that gives one room two ages. The error continues a sentence that begins with the setting's name.
+    pub(crate) fn must_agree(list: &[Self]) -> Result<(), String> {
+        let mut ages = BTreeMap::new();
+        match list
+            .iter()
+            .find(|named| *ages.entry(&named.room_id).or_insert(named.age) != named.age)
+        {
+            Some(named) => Err(format!("names the room {} twice; remove one item", named.room_id)),
+            None => Ok(()),
+        }
     }
 
     /// Such as `lobby=7d`. It parses to the same value.

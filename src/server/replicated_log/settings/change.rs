@@ -1,11 +1,11 @@
 //! SETTINGS: an operator reads the settings, checks a change, or makes it. A change is always checked first.
 
 use super::{
-    Rules, choices, cluster_of, consequences, follow, keepers, overruled, push, report, values_of,
+    Rules, choices, cluster_of, consequences, follow, keepers, overruled, push, report, room_list,
+    values_of,
 };
 use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::content::plan::Intent;
-use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::settings::WORDS_FOR_NONE;
 use crate::domain::content::settings::{
     Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
@@ -20,7 +20,6 @@ use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
-use crate::server::replicated_log::queries::names::meaning;
 use crate::server::replicated_log::upkeep::retention::{count_dropped, spares_imported};
 use crate::server::step::Step;
 
@@ -180,7 +179,11 @@ fn choose(
         let typed =
             typed.as_ref().map(|Text(typed)| turned_off(name, default, typed).unwrap_or(typed));
         let text = typed.map(|typed| match &**name {
-            "retain-room" => tidy(core, name, &with_ids(engine, core, request, typed, doubts)?),
+            "retain-room"
+                if keyword(typed) != NONE && !trim(typed).is_empty() && asked.of.is_none() =>
+            {
+                tidy(core, name, &room_list::changed(engine, core, request, typed, doubts)?)
+            }
             _ => tidy(core, name, typed),
         });
         let text = text.transpose()?;
@@ -218,28 +221,6 @@ fn tidy(core: &Core, name: &str, typed: &str) -> Result<Text, String> {
             (text, _) => Ok(text.unwrap_or_default()),
         });
     text.map(Text).map_err(|problem| format!("{name} {typed:?}: {problem}"))
-}
-
-/// A value of `retain-room` with the ids of its rooms, for which people type their titles.
-fn with_ids(
-    engine: &LogEngine,
-    core: &Core,
-    request: Request,
-    typed: &str,
-    doubts: &mut Vec<String>,
-) -> Result<String, String> {
-    let items = typed.split(',').map(|item| {
-        let Some((room, age)) = item.rsplit_once('=') else { return Ok(item.into()) };
-        match &meaning(engine, core, request, (Sought::Room, trim(room)), Prefer::Neither).ids[..] {
-            [] => {
-                doubts.push(format!("There is no room {:?} yet.", trim(room)));
-                Ok(item.into())
-            }
-            [id] => Ok(format!("{id}={age}")),
-            ids => Err(format!("{room:?} fits several rooms: {}; rename one", ids.join(", "))),
-        }
-    });
-    items.collect::<Result<Vec<String>, _>>().map(|it| it.join(","))
 }
 
 /// Notes in `checked` what would change on this server if the chat had these `values`.

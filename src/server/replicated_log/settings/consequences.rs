@@ -1,8 +1,12 @@
 //! What a change of each setting can destroy or expose. A setting without a row cannot be changed.
 
+use std::time::Duration;
+
 use super::Rules;
 use crate::domain::content::login::Passwords;
 use crate::domain::content::settings::{Checked, NONE, Values};
+use crate::domain::plural::counted;
+use crate::server::settings::Retain;
 
 /// Compares all old values with all new ones. Returns a sentence if the change has a consequence.
 type Rule = fn(&Values, &Values) -> Option<String>;
@@ -11,7 +15,7 @@ type Rule = fn(&Values, &Values) -> Option<String>;
 enum Consequence {
     /// The change deletes nothing and ends no protection.
     Harmless,
-    /// The messages that the change deletes are counted room by room.
+    /// The messages that the change deletes are counted room by room. A room's loss of its longer retention needs consent, too.
     Counted,
     /// A trial looks at the bucket or the backups, and counts.
     Tried,
@@ -25,7 +29,7 @@ enum Consequence {
 const TABLE: [(&str, Consequence); 15] = [
     ("retain retain-room", Consequence::Counted),
     ("files-at s3-endpoint backup-every", Consequence::Tried),
-    ("backup-to", Consequence::Named(ends_backups)),
+    ("backup-to", Consequence::Loss(ends_backups)),
     ("backup-keep", Consequence::Loss(deletes_backups)),
     ("passwords oidc-issuer", Consequence::Loss(locks_out)),
     ("guests", Consequence::Named(admits_guests)),
@@ -52,7 +56,8 @@ fn row_of(name: &str) -> Option<Consequence> {
 pub(super) fn add(old: &Values, new: &Values, checked: &mut Checked) -> Result<(), String> {
     for name in &checked.changes {
         match row_of(name).ok_or_else(|| format!("the consequences of {name} are unknown"))? {
-            Consequence::Harmless | Consequence::Counted | Consequence::Tried => {}
+            Consequence::Harmless | Consequence::Tried => {}
+            Consequence::Counted => checked.doubts.extend(ends_longer_retention(old, new)),
             Consequence::Loss(rule) => checked.doubts.extend(rule(old, new)),
             Consequence::Named(rule) => checked.notes.extend(rule(old, new)),
         }
@@ -62,6 +67,23 @@ pub(super) fn add(old: &Values, new: &Values, checked: &mut Checked) -> Result<(
 
 fn value<'a>(all: &'a Values, name: &str) -> Option<&'a str> {
     all.get(name).map(|text| &*text.0).filter(|text| *text != NONE)
+}
+
+/// The sentence names no room, because the audit trail outlasts rooms.
+fn ends_longer_retention(old: &Values, new: &Values) -> Option<String> {
+    let [old, new] = [old, new].map(|all| Rules::default().with(all));
+    let is_shortened = |room_id: &&str| {
+        let [before, after] =
+            [&old, &new].map(|rules| rules.age_in(room_id).unwrap_or(Duration::MAX));
+        after < before || matches!(new.retain, Retain::Bytes(_)) && !new.spares(room_id)
+    };
+    let count = old.protected_rooms().map(|named| &*named.room_id).filter(is_shortened).count();
+    (count > 0).then(|| {
+        format!(
+            "This shortens the retention of {} that retain-room protects.",
+            counted(count as u64, "room")
+        )
+    })
 }
 
 fn ends_backups(_: &Values, new: &Values) -> Option<String> {
@@ -116,15 +138,14 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_backups_is_announced_and_needs_no_consent() {
-        let notes = |old: &str, new: &str| {
+    fn the_end_of_backups_needs_consent() {
+        let doubts = |old: &str, new: &str| {
             let [old, new] =
                 [old, new].map(|text| Values::from([("backup-to".into(), Text(text.into()))]));
             let mut checked = Checked { changes: vec!["backup-to".into()], ..Checked::default() };
             add(&old, &new, &mut checked).unwrap();
-            assert_eq!(checked.doubts, [""; 0]);
-            checked.notes.len()
+            checked.doubts.len()
         };
-        assert_eq!([notes("/a", NONE), notes("/a", "/b"), notes(NONE, "/a")], [1, 0, 0]);
+        assert_eq!([doubts("/a", NONE), doubts("/a", "/b"), doubts(NONE, "/a")], [1, 0, 0]);
     }
 }

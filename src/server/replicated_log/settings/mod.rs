@@ -27,6 +27,7 @@ mod consequences;
 mod mail;
 mod overruled;
 pub(crate) mod push;
+pub(crate) mod room_list;
 mod rules;
 
 pub(super) use change::HANDLER;
@@ -233,6 +234,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
             .cloned()
             .chain(Rules::ignored(&settings.values))
             .chain(settings.mail(core).err())
+            .chain(room_list::fault(engine, core))
             .collect(),
         unheard,
         mail: super::services::mail::status(engine, core).map(Box::new),

@@ -31,8 +31,7 @@ pub(super) fn reasons(
 
 /// A site deletes what a room's home has deleted, so only the home can keep a room longer.
 fn mirrored_room(engine: &LogEngine, rules: &Rules) -> Option<String> {
-    let forever = rules.retain_rooms.iter().filter(|named| named.is_forever());
-    rules.longer_rooms().chain(forever).find_map(|named| {
+    rules.protected_rooms().find_map(|named| {
         let (room_id, home) = (&named.room_id, sites::other_home(engine, &named.room_id)?);
         Some(format!(
             "the home of {room_id} is the site {home}, whose retention counts if it is shorter"

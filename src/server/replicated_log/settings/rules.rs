@@ -189,17 +189,23 @@ impl Rules {
     /// The age at which the messages of `room_id` go.
     pub(crate) fn age_in(&self, room_id: &str) -> Option<Duration> {
         let of_all = if let Retain::Age(age) = self.retain { Some(age) } else { None };
+        // A list that an earlier version has stored may name a room twice.
         let of_room = self.retain_rooms.iter().filter(|named| *named.room_id == *room_id);
-        of_room.map(|named| named.age).chain(of_all.filter(|_| !self.spares(room_id))).min()
+        of_room.map(|named| named.age).max().or(of_all)
     }
 
     /// The rooms whose messages `retain` could delete before their own age.
-    pub(super) fn longer_rooms(&self) -> impl Iterator<Item = &RoomAge> {
+    fn longer_rooms(&self) -> impl Iterator<Item = &RoomAge> {
         self.retain_rooms.iter().filter(|named| match self.retain {
             Retain::Everything => false,
             Retain::Bytes(_) => true,
             Retain::Age(age) => named.age > age,
         })
+    }
+
+    /// The [longer rooms](Self::longer_rooms), and those that are kept for ever, whatever `retain` becomes.
+    pub(super) fn protected_rooms(&self) -> impl Iterator<Item = &RoomAge> {
+        self.retain_rooms.iter().filter(|named| named.is_forever() || self.spares(&named.room_id))
     }
 
     /// The rooms that `retain` leaves alone.
@@ -245,5 +251,7 @@ mod tests {
         assert_eq!(rules.text("retain-room").unwrap(), "a=1d,b=7d,z=forever");
         assert_eq!(["b", "c"].map(|it| rules.age_in(it).unwrap().as_secs() / 86_400), [7, 30]);
         assert_eq!(rules.age_in("z"), Some(Duration::MAX));
+        rules.set("retain-room", "twice=1d,twice=forever").unwrap();
+        assert_eq!(rules.age_in("twice"), Some(Duration::MAX));
     }
 }

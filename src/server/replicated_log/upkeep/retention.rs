@@ -35,7 +35,7 @@ use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
 use crate::server::chat_state::{Change, Decoded, Overview, ReplicatedStorage};
 use crate::server::core::Core;
-use crate::server::replicated_log::settings::{Rules, keepers};
+use crate::server::replicated_log::settings::{Rules, keepers, room_list};
 use crate::server::settings::{NodeConfig, Retain};
 use crate::server::step::Step;
 
@@ -90,7 +90,9 @@ impl LogEngine {
         if !has_limit || self.storage.sites.is_receiving() {
             return;
         }
-        self.forget_in_all_rooms(&all, core, step);
+        if room_list::unknown_room(self, core, &all).is_none() {
+            self.forget_in_all_rooms(&all, core, step);
+        }
         for (room_id, age) in ages {
             if let Some(forget) =
                 to_forget_in(&self.storage, &self.clocks, &room_id, age, config, step)

@@ -54,7 +54,10 @@ fn a_room_keeps_its_messages_longer_than_the_chat_until_its_setting_ends() {
 
     chat.synchronise(TODAY_MS + 210 * DAY_MS);
     assert_eq!(counts(&chat), [0, 0, 1, 1]);
-    assert_eq!(chat.set("retain-room", "vault=forever"), None);
+    assert_eq!(chat.set("retain-room", "vault=100y"), None);
+    chat.cluster.advance(2000);
+    assert_eq!(counts(&chat), [0, 0, 1, 1], "a change of one room leaves the others alone");
+    assert_eq!(chat.set("retain-room", "archive=default"), None);
     chat.cluster.advance(2000);
     assert_eq!(counts(&chat), [0, 0, 0, 1]);
     chat.synchronise(TODAY_MS + 20 * YEAR_MS);
