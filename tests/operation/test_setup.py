@@ -96,7 +96,9 @@ class Setup(MachineCase):
         self.assertEqual([first.metric("backup_interval_seconds"), first.metric("backup_failing")], [86400, 0])
         (fresh,) = tokens_in(first.operate("invite", "--server"))
         self.assertIn("is unknown", other.set_up("join", token[:35] + fresh[35:], code=1).stderr)
-        self.assertIn("needs another key", run("restore", place, folder / "old", "--key-file", old_key).stderr)
+        refusal = run("restore", place, folder / "old", "--key-file", old_key, code=1).stderr
+        self.assertIn("needs another key", refusal)
+        run("restore", place, folder / "old", "--key-file", old_key, *refusal.split()[-2:])
         first.restart(backup_to=str(old_key))
         until("explain names the fault", lambda: "The backup of n1 has a fault" in first.operate("explain").stdout)
         first.close()

@@ -199,15 +199,18 @@ pub(super) fn choose(
     };
     let is_locked = |other: &&Generation| *other > newest && !backups.has_key_of(other);
     if let Some(locked) = named.iter().copied().rfind(is_locked) {
-        let owner = if locked.cluster == newest.cluster {
-            String::new()
+        let (owner, other_chat) = if locked.cluster == newest.cluster {
+            Default::default()
         } else {
-            format!(
-                "; it belongs to another chat, {}, which may have been founded after the loss",
-                locked.cluster
+            (
+                format!(" of another chat, {}", locked.cluster),
+                format!(", or --chat {}", newest.cluster),
             )
         };
-        warn(&format!("there is a newer backup, which needs another key{owner}"));
+        return Err(refuse(&format!(
+            "a newer backup{owner}, which needs another key; give that --key-file. To take the backup of {} instead, add --generation {newest}{other_chat}",
+            local_time(newest)
+        )));
     }
     let later = until_ms.map(|ms| reader.first_after(&ranking, ms));
     if later == Some(None) {

@@ -1,6 +1,7 @@
 //! The condition of a cluster's generations, and which of them stay.
 //!
-//! Promise: only whole generations push out a whole one, and the latest generation always stays.
+//! Promise: only whole generations push out a whole one, and the latest generation always stays. Extra generations push out none
+//! of an earlier period: beside the latest `keep`, the last generation of each of `keep` periods stays.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -56,7 +57,12 @@ pub(crate) fn ranking_of(survey: &Survey, now_ms: u64) -> Ranking<'_> {
 }
 
 /// The generations that `keep` later ones push out. An abandoned one also stays unless the chat had noticed it by `expired_ms`.
-fn outdated(survey: &Survey, keep: usize, now_ms: u64, expired_ms: u64) -> BTreeSet<&Generation> {
+fn outdated(
+    survey: &Survey,
+    (keep, every_ms): (usize, u64),
+    now_ms: u64,
+    expired_ms: u64,
+) -> BTreeSet<&Generation> {
     let (mut newer, mut newer_whole, mut outdated) = (0, 0, BTreeSet::new());
     let ranking = ranking_of(survey, now_ms);
     let abandoned = ranking.abandoned();
@@ -68,10 +74,14 @@ fn outdated(survey: &Survey, keep: usize, now_ms: u64, expired_ms: u64) -> BTree
             outdated.insert(*generation);
         }
     }
+    let mut periods = BTreeSet::new();
     let continued = ranking.all.iter().map(|(generation, _)| *generation);
     for generation in continued.rev().filter(|generation| !abandoned.contains_key(generation)) {
         let condition = &survey[generation];
-        if newer_whole >= keep || newer >= keep && !condition.is_whole() {
+        let is_last_of_period = condition.is_whole()
+            && periods.len() < keep
+            && periods.insert(generation.ms() / every_ms.max(1));
+        if !is_last_of_period && (newer_whole >= keep || newer >= keep && !condition.is_whole()) {
             outdated.insert(generation);
         }
         newer += usize::from(condition.damage.is_none());
@@ -114,7 +124,7 @@ impl Backups {
     ) -> io::Result<()> {
         let Some(newest) = survey.keys().rfind(|it| it.ms() <= now_ms) else { return Ok(()) };
         let expired_ms = safe_ms.saturating_sub(every_ms.saturating_mul(keep as u64));
-        let outdated = outdated(survey, keep, now_ms, expired_ms);
+        let outdated = outdated(survey, (keep, every_ms), now_ms, expired_ms);
         for old in outdated.iter().filter(|it| it.format <= super::FORMAT) {
             self.store.delete(&old.manifest_path())?;
         }

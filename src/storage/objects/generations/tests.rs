@@ -93,6 +93,18 @@ fn pruning_keeps_the_last_generations_with_their_files_and_other_clusters() {
 }
 
 #[test]
+fn extra_generations_push_out_none_of_an_earlier_period() {
+    let (backups, _folder) = place();
+    for second in [5, 15, 25, 31, 32, 33, 34] {
+        write(&backups, 1, second, &[1]);
+    }
+    let survey = backups.survey(&backups.of_cluster(cluster(1)).unwrap()).unwrap();
+    backups.prune(&survey, (3, 10_000), (NOW_MS, NOW_MS)).unwrap();
+    let kept = backups.of_cluster(cluster(1)).unwrap();
+    assert!(kept.iter().map(|generation| generation.ms() / 1000).eq([15, 25, 32, 33, 34]));
+}
+
+#[test]
 fn only_whole_generations_of_the_past_push_out_a_whole_one() {
     let (backups, _folder) = place();
     for (second, file) in [(1, 1), (2, 1), (3, 0), (4, 0), (5, 0), (999, 1)] {
