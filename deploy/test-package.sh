@@ -170,7 +170,7 @@ wait_until "a backup has the new key" has_backup
     documented recover 'Go back to an earlier time' | sed "s/--until '[^']*'/--until $(date --iso-8601=seconds)/"
     printf 'ssh root@%s roundtable join TOKEN\n' host1 host3
 } | follow /root
-operate backups take-over "$(on laptop grep -m 1 -oP 'take-over \K\w+' /root/init)"
+operate backups take-over --yes "$(on laptop grep -m 1 -oP 'take-over \K\w+' /root/init)"
 wait_until "all is well" operate explain --check
 on host3 roundtable export /var/lib/roundtable alice --key-file /etc/roundtable/cluster.key | grep -c 'after the failure'
 operate audit

@@ -1,4 +1,4 @@
-//! Finds servers, by `--connect`, in a named installation, by discovery or in this machine's installation, and connects a client.
+//! Finds servers, by `--connect`, in this machine's installation or by discovery, and connects a client.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
@@ -91,7 +91,7 @@ impl Servers {
         statuses.recv_timeout(VERSION_WAIT).ok()
     }
 
-    /// The servers from `--connect`, or else those of the named installation, of discovery, or of another installation.
+    /// The servers from `--connect`, or else those of this machine's installation, or else of discovery.
     /// With a key, they must prove that they have it, too.
     pub(super) fn locate(args: &ConnectArgs) -> Result<Self, StartError> {
         if installed(args).is_none()
@@ -104,6 +104,13 @@ impl Servers {
         if !addresses.is_empty() {
             return Ok(Self { addresses, tls });
         }
+        let no_installation = match super::setup::with_installation(args) {
+            Ok(completed) => {
+                *INSTALLED.lock() = Some((args.clone(), completed.clone()));
+                return Self::locate(&completed);
+            }
+            Err(error) => error,
+        };
         if tls.is_some() && !may_log_in(args)? {
             // Any host may answer, with a public certificate for its own name.
             return Err(StartError::Usage(
@@ -118,20 +125,11 @@ impl Servers {
             if addresses.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         if addresses.is_empty() {
-            let problem = format!(
-                "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT",
+            return Err(StartError::Other(format!(
+                "no server of the cluster {:?} answers on UDP port {port}; start one, or name one with --connect HOST:PORT. On this machine, {no_installation}",
                 args.cluster.as_str()
-            );
-            let problem = match super::setup::with_installation(args) {
-                Ok(completed) => {
-                    *INSTALLED.lock() = Some((args.clone(), completed.clone()));
-                    return Self::locate(&completed);
-                }
-                Err(error) => format!("{problem}. On this machine, {error}"),
-            };
-            return Err(StartError::Other(problem));
+            )));
         }
-        super::setup::warn_if_passed_over(&addresses);
         Ok(Self { addresses, tls })
     }
 }

@@ -19,7 +19,7 @@ use super::{Outcome, warn};
 use crate::client::status_query::ask;
 use crate::domain::content::audit::{AuditPage, AuditRequest};
 pub(super) use crate::domain::content::plan::Plan;
-use crate::domain::content::plan::{Asks, Intent, PlanAnswer, PlanRequest};
+use crate::domain::content::plan::{Intent, PlanAnswer, PlanRequest};
 use crate::domain::input::yes_or_no;
 use crate::domain::visible::visible;
 use crate::domain::{Kind, Message};
@@ -77,33 +77,36 @@ impl Plan {
         servers: &Servers,
         command: impl FnOnce() -> Result<Outcome, StartError>,
     ) -> Result<Outcome, StartError> {
-        self.losses.iter().chain(&self.notes).for_each(|sentence| note!("{}", visible(sentence)));
-        if consent.dry_run {
-            self.obstacle.clone().map_or(Ok(()), |obstacle| Err(StartError::Other(obstacle)))?;
-            let harmless = if self.losses.is_empty() { "This needs no confirmation. " } else { "" };
-            note!("{harmless}Nothing was changed.");
+        if !self.confirm(consent)? {
             return Ok(Outcome::Done);
-        }
-        let is_named = self.asks == Asks::Never || self.asks == Asks::InTerminal && !has_terminal();
-        if !(self.losses.is_empty() || is_named || consent.yes || agrees()) {
-            let remedy = consent
-                .other_command
-                .map_or("add --yes".into(), |command| format!("give --yes to {command}"));
-            return Err(StartError::Other(format!("nothing was changed; to go on, {remedy}")));
         }
         let outcome = command()?;
         self.losses.iter().for_each(|loss| record(loss, servers));
         Ok(outcome)
     }
-}
 
-fn has_terminal() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
+    /// Prints the plan, and fails unless `consent` or the operator accepts its losses. Returns false after a dry run.
+    pub(super) fn confirm(&self, consent: Consent) -> Result<bool, StartError> {
+        self.losses.iter().chain(&self.notes).for_each(|sentence| note!("{}", visible(sentence)));
+        if consent.dry_run {
+            self.obstacle.clone().map_or(Ok(()), |obstacle| Err(StartError::Other(obstacle)))?;
+            let harmless = if self.losses.is_empty() { "This needs no confirmation. " } else { "" };
+            note!("{harmless}Nothing was changed.");
+            return Ok(false);
+        }
+        if !(self.losses.is_empty() || consent.yes || agrees()) {
+            let remedy = consent
+                .other_command
+                .map_or("add --yes".into(), |command| format!("give --yes to {command}"));
+            return Err(StartError::Other(format!("nothing was changed; to go on, {remedy}")));
+        }
+        Ok(true)
+    }
 }
 
 /// Asks the operator, if there is a terminal.
 fn agrees() -> bool {
-    if !has_terminal() {
+    if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
         return false;
     }
     note!("Go on? Type yes or no.");

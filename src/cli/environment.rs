@@ -42,27 +42,46 @@ pub(super) fn with_variables(command: Command) -> Command {
     })
 }
 
-/// Stops the start of a server whose environment has [`AUTH`]. Ignoring that variable would open the chat to guests.
-pub(super) fn must_have_no_auth(command: &args::Command) -> Result<(), StartError> {
+/// Stops the start of a server if a variable is [`AUTH`], or nearly matches a setting. Ignoring one may admit guests or delete a room.
+pub(super) fn must_be_spelt_right(command: &args::Command) -> Result<(), StartError> {
     use args::Command::{Init, Join, Recover, Run, Server};
-    let starts_server = matches!(command, Init(_) | Join(_) | Recover(_) | Run(_) | Server(_));
-    if starts_server && std::env::var_os(AUTH).is_some() {
+    if !matches!(command, Init(_) | Join(_) | Recover(_) | Run(_) | Server(_)) {
+        return Ok(());
+    }
+    if std::env::var_os(AUTH).is_some() {
         return Err(StartError::Usage(format!(
             "{AUTH} is no setting; remove it, and set ROUNDTABLE_GUESTS=no (--guests no) if only accounts may chat"
         )));
     }
-    Ok(())
+    let unknown = unknown(&with_variables(args::definition()), std::env::vars_os());
+    match unknown.into_iter().find_map(|(name, nearest)| Some((name, nearest?))) {
+        Some((name, nearest)) => Err(StartError::Usage(format!(
+            "no server starts with the variable {name}; rename it to {nearest}, or remove it"
+        ))),
+        None => Ok(()),
+    }
 }
 
-/// A warning for each of the `variables` that looks like ours, but that no subcommand of `command` reads. Values may be secret, and are
-/// not quoted.
+/// A warning for each [`unknown`] variable. Values may be secret, and are not quoted.
 pub(super) fn warnings(
     command: &Command,
     variables: impl Iterator<Item = (OsString, OsString)>,
 ) -> Vec<String> {
+    let warning = |(name, nearest): (String, Option<String>)| {
+        let hint = nearest.map_or_default(|known| format!("; did you mean {known}?"));
+        format!("the variable {name} is unknown and has no effect{hint}")
+    };
+    unknown(command, variables).into_iter().map(warning).collect()
+}
+
+/// The `variables` that look like ours, but that no subcommand of `command` reads. Each comes with the name that it nearly matches.
+fn unknown(
+    command: &Command,
+    variables: impl Iterator<Item = (OsString, OsString)>,
+) -> Vec<(String, Option<String>)> {
     let mut known = variables_of(command);
     known.extend(OTHERS.map(String::from));
-    let warning = |(name, value): (OsString, OsString)| {
+    let if_unknown = |(name, value): (OsString, OsString)| {
         let name = name.to_string_lossy().into_owned();
         let capitals = name.to_uppercase();
         let rest = capitals.strip_prefix(PREFIX)?;
@@ -71,10 +90,9 @@ pub(super) fn warnings(
         }
         let distances = known.iter().map(|it| (strsim::osa_distance(it, &capitals), it));
         let nearest = distances.min().filter(|(distance, _)| *distance <= rest.len().div_ceil(5));
-        let hint = nearest.map_or_default(|(_, it)| format!("; did you mean {it}?"));
-        Some(format!("the variable {name} is unknown and has no effect{hint}"))
+        Some((name, nearest.map(|(_, known)| known.clone())))
     };
-    variables.filter_map(warning).collect()
+    variables.filter_map(if_unknown).collect()
 }
 
 fn variables_of(command: &Command) -> Vec<String> {

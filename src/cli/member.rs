@@ -16,7 +16,7 @@ use super::render::columns;
 use super::status::names;
 use super::{Outcome, complain, warn};
 use crate::client::{Operator, QueryError, fetch_status};
-use crate::domain::content::{MemberContent, MemberList, MemberRole};
+use crate::domain::content::{MemberContent, MemberList, MemberRole, MemberStatus};
 use crate::domain::visible::visible_lines;
 use crate::domain::{Cause, NodeId};
 use crate::error::StartError;
@@ -39,6 +39,12 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
     let mut waiting = Waiting { deadline, told: String::new() };
     let started_by = deadline.min(Instant::now() + START_TIME);
     let mut operator = operator(&args.connect);
+    if let MemberContent::Remove { id } = &request {
+        while let Some(member) = needs_files_of(id, &mut servers, &mut operator) {
+            waiting
+                .wait_for(&format!("{id} stays a member until {member} has copied its files"))?;
+        }
+    }
     let mut list = loop {
         let waited = match ask(&mut servers, &mut operator, &request) {
             Ok(list) => break list,
@@ -67,7 +73,23 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
     Ok(Outcome::Done)
 }
 
-/// The `removed` server may have the last copy of a file that the members lack.
+/// A member that lacks more files than the server `leaving`, and so may still get some from it. `None` if `leaving` does not answer.
+fn needs_files_of(
+    leaving: &NodeId,
+    servers: &mut Servers,
+    operator: &mut Operator,
+) -> Option<NodeId> {
+    let list = ask(servers, operator, &MemberContent::List).ok()?;
+    let missing = |member: &MemberStatus| {
+        let address = member.address.as_deref().filter(|_| member.connected)?;
+        Some(fetch_status(address, "", servers.tls.as_ref()).ok()?.missing_files)
+    };
+    let of_leaving = missing(list.get(leaving)?)?;
+    let mut others = list.members.iter().filter(|member| member.id != *leaving);
+    others.find(|member| missing(member) > Some(of_leaving)).map(|member| member.id.clone())
+}
+
+/// A `removed` server that did not answer may have the last copy of a file that the members lack.
 fn warn_of_missing_files(removed: &NodeId, list: &MemberList, servers: &Servers) {
     let members = list.members.iter().filter(|it| it.connected && it.id != *removed);
     let said = members

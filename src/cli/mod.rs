@@ -220,7 +220,7 @@ fn explain_usage(error: &clap::Error) -> Outcome {
 
 /// Runs `command`, if the operator accepts its consequences.
 pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
-    environment::must_have_no_auth(&command)?;
+    environment::must_be_spelt_right(&command)?;
     let command = setup::defaults::completed(command)?;
     match consequences::table::row_of(&command)? {
         Some((plan, consent, servers)) => plan.carry_out(consent, &servers, || perform(command)),
@@ -262,10 +262,18 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::Import(args) => import::run(&args),
         Command::Verify { args, source } => backup::run_verify(&args, &source),
         Command::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
-        Command::Key { what: KeyCommand::Seal { data, key_file, old_key_file, old_key_lost } } => {
+        Command::Key {
+            what: KeyCommand::Seal { data, key_file, old_key_file, old_key_lost, consent },
+        } => {
             let old = old_key_file.map(|path| given_key(Some(&path))).transpose()?.flatten();
             let old = if old_key_lost { OldKey::Lost } else { OldKey::Known(old.as_ref()) };
-            change_key(&data, old, given_key(key_file.as_deref())?.as_ref())?;
+            let (new, mut plan) = (given_key(key_file.as_deref())?, consequences::Plan::default());
+            if new.is_none() {
+                plan.lose("Without --key-file, this removes the folder's key. Its server then notices no changed log, and can listen only on this machine.".into());
+            }
+            if plan.confirm(consent)? {
+                change_key(&data, old, new.as_ref())?;
+            }
             Ok(Outcome::Done)
         }
     }

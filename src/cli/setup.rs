@@ -61,8 +61,7 @@ pub(crate) use join::JoinArgs;
 use join::JoinOptions;
 pub(super) use join::join;
 pub(super) use local::{
-    has_lost_only_folder, remedy_for_stopped, warn_if_passed_over, with_installation,
-    with_named_installation,
+    has_lost_only_folder, remedy_for_stopped, with_installation, with_named_installation,
 };
 use machine::MachineArgs;
 pub(super) use recover::recover;

@@ -142,7 +142,7 @@ class Orders(MachineCase):
         self.pebble.point("other.test", machine.ip)
         machine.operate("certificates", "retry")
         self.assertTrue(self.shown(machine, "other.test"))
-        machine.operate("certificates", "stop")
+        machine.operate("certificates", "stop", "--yes")
         until("it is no longer shown", lambda: not self.shown(machine, "other.test"))
         self.assertRegex(machine.operate("audit").stdout, "(?s)accepted the terms.*stopped ordering")
 
@@ -186,7 +186,7 @@ class Orders(MachineCase):
         self.assertEqual((self.shown(trial), self.pebble.count_orders()), (old, orders))
         real.close()
         self.pebble.point(CHAT, trial.ip)
-        trial.operate("backups", "take-over", re.search(r"take-over (\w+)", said.stdout)[1])
+        trial.operate("backups", "take-over", re.search(r"take-over (\w+)", said.stdout)[1], "--yes")
         until("its own name has a certificate", lambda: self.shown(trial, f"n2.{CHAT}"))
 
         trial.close()

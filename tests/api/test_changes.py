@@ -124,7 +124,7 @@ class Changes(unittest.TestCase):
 
         self.assertEqual(exported(), ["former_account", "message", "reaction", "file", "audit", "audit"])
         with closing(stays.follow(one, "poll")) as events:
-            self.cluster.operate("user", "remove", "leaves", "--messages")
+            self.cluster.operate("user", "remove", "leaves", "--messages", "--yes")
             told = [next(events) for _ in range(3)]
         self.assertEqual([(name, data.get("reactions")) for name, data, _ in told], [("ready", None), ("delete", None), ("edit", [])])
         self.assertEqual(stays.texts(one, "poll"), ["who agrees?", "of a guest"])

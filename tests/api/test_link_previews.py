@@ -188,7 +188,7 @@ class Storing(PreviewCase):
         bob.ask("DELETE", room_id="ends", content={"target": deleted["message_id"]})
         self.assertEqual(cards(self.team, self.root, "ends"), [(f"{URL}/again", None, None), (TEXT, None, None), WHOLE])
         self.assertEqual(stored(bob, "ends")[1][1], {})
-        self.team.operate("user", "remove", "bob", "--messages")
+        self.team.operate("user", "remove", "bob", "--messages", "--yes")
         until("the messages are erased", lambda: not stored(self.root, "ends"))
         for file in files:
             self.assert_gone(file)

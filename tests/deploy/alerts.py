@@ -261,7 +261,7 @@ def the_backups_lose_their_place(fires):
     run("roundtable", "settings", "set", f"backup-to={os.path.abspath('backups')}", *operator)
     run("roundtable", "settings", "unset", "backup-to", "--yes", *operator)
     fires()
-    run("roundtable", "settings", "set", "backup-to=none", *operator)
+    run("roundtable", "settings", "set", "backup-to=none", "--yes", *operator)
 
 
 @fault("SiteUnreachable")

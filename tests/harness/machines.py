@@ -7,7 +7,6 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 import urllib.request
 from pathlib import Path
 
@@ -25,15 +24,6 @@ def run(*words, code=0, program=None, stdin=subprocess.DEVNULL, is_unplugged=Fal
     done = subprocess.run(command, stdin=stdin, capture_output=True, text=True, env=ENV, check=False, timeout=600)
     assert code in (None, done.returncode), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     return done
-
-
-@contextlib.contextmanager
-def answering(word):
-    """An input for a command that asks one question."""
-    with tempfile.TemporaryFile() as answer:
-        answer.write(f"{word}\n".encode())
-        answer.seek(0)
-        yield answer
 
 
 def rehearse(spare, place, key, chat):

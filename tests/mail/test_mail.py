@@ -281,7 +281,7 @@ class Mail(MailCase):
         self.chat.operate("import", "slack", slack(self.files), "--mail-invitations")
         mails = [self.post.wait(it, "invited") for it in ("anna.berg", "bob", "cleo")]
         self.assertEqual(join(self.chat.servers[0], "bob", secret_in(mails[1]), new_password=PASSWORD), "in")
-        self.chat.operate("user", "remove", "cleo", "--messages")
+        self.chat.operate("user", "remove", "cleo", "--messages", "--yes")
         self.chat.close()
         data = self.chat.folder / "n1"
         self.assertEqual(["@example.org" in self.chat.run("export", data, it, check=False).stdout for it in ("bob", "cleo")], [True, False])

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.harness.bots import Bot
 from tests.harness.browser import DIRECT
-from tests.harness.machines import Machine, answering, run, tokens_in
+from tests.harness.machines import Machine, run, tokens_in
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, until
 from tests.operation.copies import Change, Copies, contents, latest
 from tests.operation.faults import require
@@ -137,9 +137,9 @@ class Recoveries:
             else:
                 shutil.rmtree(machine.data, ignore_errors=True)
             self.story.append(f"{machine.name} joins")
-            with self.copies.between_backups(), answering("yes") as answer:
+            with self.copies.between_backups():
                 token = tokens_in(members[0].operate("invite", "--server"))[0]
-                run("join", token, "--dir", machine.folder, "--id", machine.name, "--advertise", machine.address, stdin=answer)
+                run("join", token, "--dir", machine.folder, "--id", machine.name, "--advertise", machine.address, "--yes")
                 members.append(machine)
                 self.copies.record(self.chat, members)
             self.check_texts(machine, self.chat.changes, "a new member lacks messages")

@@ -98,7 +98,7 @@ class Addresses(MachineCase):
         old.close()
         printed = new.set_up("init", "--restore", old.data, "--key-file", old.key).stdout
         self.assertEqual(re.findall(r"roundtable backups take-over (\w+)", printed), [original])
-        new.operate("backups", "take-over", original)
+        new.operate("backups", "take-over", original, "--yes")
 
     def test_a_surviving_folder_has_the_flags_that_the_chat_does_not_override(self):
         (old, new), place = self.machines(2), self.folder()
@@ -110,7 +110,7 @@ class Addresses(MachineCase):
         new.set_up("init", "--restore", old.data, "--key-file", old.key)
         self.assertIn("makes none now", new.operate("explain", "--check", code=1).stdout)
         self.assertIn("nothing to take over", new.operate("backups", "take-over", original[::-1], code=1).stderr)
-        new.operate("backups", "take-over", original)
+        new.operate("backups", "take-over", original, "--yes")
         values = settings_of(new)
         self.assertEqual([values[name] for name in ("backup-to", "backup-keep", "chat-url")], [str(place), "9", "https://chat.test/"])
         self.assertNotIn("backup_keep", (new.folder / "settings.json").read_text())

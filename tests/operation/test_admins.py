@@ -46,7 +46,7 @@ class Admins(Case):
         page.until("only bob's are left", lambda: len(page.texts(".audit li")) == 3)
         self.assertIn(f"https://{cluster.named(page.server()).address}/hooks/", self.webhook(page))
 
-        cluster.operate("user", "remove", "bob", "--messages")
+        cluster.operate("user", "remove", "bob", "--messages", "--yes")
         trail = cluster.operate("audit", "--format", "json").stdout
         self.assertNotIn("salaries", trail)
         self.assertEqual([one["act"][:7] for one in map(json.loads, trail.splitlines()) if one.get("user") == "bob"], ["removed"])

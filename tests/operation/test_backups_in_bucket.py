@@ -62,7 +62,7 @@ class InBucket(MachineCase):
 
         old.close()
         self.assertIn("nothing of that chat", new.operate("backups", "take-over", "0" * 16, code=1).stderr)
-        self.assertRegex(new.operate("backups", "take-over", old_id).stdout, "owns the files .* and the backups")
+        self.assertRegex(new.operate("backups", "take-over", old_id, "--yes").stdout, "owns the files .* and the backups")
         self.assertNotIn("another chat", new.operate("explain").stdout)
         self.assertNotIn(old_id, run("backups", "try", *source).stdout)
         until("the bucket has its files", lambda: {int(name.split("-")[0]) for name in self.store.names("own/files/")} == {shared[new][1], later})
@@ -89,7 +89,7 @@ class InBucket(MachineCase):
         new.set_up("init", "--restore", *self.source, *self.flags)
         new.operate("settings", "set", "erase-within", "2s")
         self.assertEqual(len(self.store.names("erase/files/")), 3)
-        new.operate("backups", "take-over", self.store.ask("GET", "erase/owner").decode().strip())
+        new.operate("backups", "take-over", self.store.ask("GET", "erase/owner").decode().strip(), "--yes")
         until("the deleted file is gone", lambda: {int(name.split("-")[0]) for name in self.store.names("erase/files/")} == {kept, later})
 
     def test_a_refusal_is_reported_until_it_ends(self):

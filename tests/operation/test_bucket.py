@@ -71,7 +71,7 @@ class Bucket(MachineCase):
         self.assert_files(bot, machines, files)
         until("backups go on", machines[0].last_backup)
         said = machines[0].operate("explain", "--check", code=1).stdout
-        machines[0].operate(*re.search(r"backups take-over \w+", said)[0].split())
+        machines[0].operate(*re.search(r"backups take-over \w+", said)[0].split(), "--yes")
         until("nothing needs attention", lambda: machines[0].operate("explain", "--check", code=None).returncode == 0)
 
     def test_a_running_cluster_moves_its_files_there_and_back(self):

@@ -67,7 +67,8 @@ class Consequences(MachineCase):
             manifest.with_name("2020" + manifest.name[4:]).write_bytes(manifest.read_bytes())
         self.assertIn("soon deletes 1 of them", chat.operate("settings", "set", "backup-every", "1h", code=1).stderr)
         next(place.glob("backups/*/done/2020*")).unlink()
-        self.assertIn("ends the automatic backups", chat.operate("settings", "unset", "backup-to").stderr)
+        self.assertIn("ends the automatic backups", chat.operate("settings", "unset", "backup-to", code=1).stderr)
+        chat.operate("settings", "unset", "backup-to", "--yes")
         self.assertIn("makes none now", chat.operate("explain", "--check", code=1).stdout)
         chat.operate("settings", "set", "backup-to", "none")
         self.assertNotIn("makes none now", chat.operate("explain").stdout)
@@ -75,7 +76,7 @@ class Consequences(MachineCase):
         next(path for path in place.glob("backups/*/data/**/*") if path.is_file()).unlink()
         self.assertIn("1 backup cannot be restored", run("backups", "list", place, "--key-file", chat.key, code=1).stderr)
 
-    def test_words_that_name_the_loss_are_consent_and_a_dry_run_changes_nothing(self):
+    def test_an_erasure_needs_consent_and_a_dry_run_changes_nothing(self):
         [chat] = self.machines(1)
         chat.set_up("init")
         bot, reader = Bot(chat, "bot"), Bot(chat, "reader")
@@ -84,10 +85,21 @@ class Consequences(MachineCase):
         for flags in ([], ["--messages"]):
             said = chat.operate("user", "remove", "bot", *flags, "--dry-run").stderr
             self.assertEqual(re.findall(r"\d+ messages", said), ["2 messages"] * len(flags))
+        self.assertIn("add --yes", chat.operate("user", "remove", "bot", "--messages", code=1).stderr)
         self.assertEqual(bot.texts(chat, "lobby"), ["one", "two"])
-        self.assertNotIn("warning", chat.operate("user", "remove", "bot", "--messages").stderr)
+        self.assertNotIn("warning", chat.operate("user", "remove", "bot", "--messages", "--yes").stderr)
         until("the messages are gone", lambda: not any(reader.texts(chat, "lobby")))
         self.assertIn("accepted: This deletes up to 2 messages", chat.operate("audit").stdout)
+
+    def test_a_folder_loses_its_key_only_with_consent(self):
+        [chat] = self.machines(1)
+        chat.set_up("init")
+        chat.close()
+        seal = ["key", "seal", chat.data, "--old-key-file", chat.key]
+        self.assertIn("add --yes", run(*seal, code=1).stderr)
+        run("verify", chat.data, "--key-file", chat.key)
+        run(*seal, "--yes")
+        run("verify", chat.data)
 
     def test_a_restored_chat_notices_that_its_address_is_that_of_a_lost_server(self):
         (old, new), place = self.machines(2), self.folder()
@@ -96,7 +108,8 @@ class Consequences(MachineCase):
         old.back_up()
         old.close()
         self.assertIn("does not answer", new.set_up("init", "--restore", place, "--key-file", old.key).stderr)
-        new.operate("backups", "take-over", old_id)
+        self.assertIn("add --yes", new.operate("backups", "take-over", old_id, code=1).stderr)
+        new.operate("backups", "take-over", old_id, "--yes")
         self.assertIn(f"leads to {old.address}", new.operate("explain", "--check", code=1).stdout)
         new.operate("settings", "set", "chat-url", f"https://{new.address}/")
         self.assertNotIn("leads to", new.operate("explain").stdout)

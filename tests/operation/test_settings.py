@@ -153,7 +153,7 @@ class Settings(MachineCase):
         self.assertEqual([shown(new, name) for name in ("rooms-max", "files-at")], [[("77", "chat")], [("none", "default")]])
         self.assertIn("no --backup-to", new.operate("backups", "now", code=1).stderr)
         old.close()
-        self.assertRegex(new.operate(*re.search(r"backups take-over \w+", said)[0].split()).stdout, "owns the files .* and the backups")
+        self.assertRegex(new.operate(*re.search(r"backups take-over \w+", said)[0].split(), "--yes").stdout, "owns the files .* and the backups")
         new.back_up()
         until("the disk is a cache again", lambda: new.cached_bytes() == 0)
         change(new, "file-cache=all")

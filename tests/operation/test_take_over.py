@@ -3,7 +3,7 @@
 import shutil
 
 from tests.harness.bots import Bot
-from tests.harness.machines import MachineCase, answering, rehearse, run, tokens_in
+from tests.harness.machines import MachineCase, rehearse, run, tokens_in
 from tests.harness.servers import until
 from tests.operation.test_recover import id_of, recover, status_of, successor_of
 
@@ -70,16 +70,14 @@ class TakeOver(MachineCase):
         tokens = tokens_in(new.set_up("init", "--restore", places[0], "--key-file", old[0].key, "--backup-to", places[0]))
         self.assertIn(f"This chat is a trial: it was restored from the chat {old_id}", findings_at(new))
         self.assertIn("the token is from a trial", old[1].set_up("join", tokens[0], code=1).stderr)
-        new.operate("backups", "take-over", old_id)
+        new.operate("backups", "take-over", old_id, "--yes")
         for machine in old:
             machine.boot()
         until("both have stopped", lambda: all(successor_of(machine) == id_of(new) for machine in old))
 
-        with answering("no") as answer:
-            self.assertIn("nothing was changed", run("join", tokens[0], "--dir", old[1].folder, stdin=answer, code=1).stderr)
+        self.assertIn("nothing was changed", run("join", tokens[0], "--dir", old[1].folder, code=1).stderr)
         for machine, token in zip(reversed(old), tokens, strict=True):
-            with answering("yes") as answer:
-                run("join", token, "--dir", machine.folder, stdin=answer)
+            run("join", token, "--dir", machine.folder, "--yes")
             [kept] = machine.folder.glob("data.before-recovery-*")
             run("verify", kept, "--key-file", machine.key)
         self.assertEqual(bot.texts(old[1], "lobby"), ["shared"])

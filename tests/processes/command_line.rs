@@ -59,16 +59,20 @@ fn an_old_start_script_keeps_its_folder_and_cannot_open_its_chat() {
     let stopped = server.env("ROUNDTABLE_AUTH", "required").output().unwrap();
     assert_eq!(stopped.status.code(), Some(2));
     assert!(notes(&stopped).contains("ROUNDTABLE_GUESTS=no"), "{stopped:?}");
+    server.env_remove("ROUNDTABLE_AUTH").env("ROUNDTABLE_GUEST", "no");
+    let stopped = server.output().unwrap();
+    assert_eq!(stopped.status.code(), Some(2));
+    assert!(notes(&stopped).contains("rename it to ROUNDTABLE_GUESTS"), "{stopped:?}");
     server
-        .env_remove("ROUNDTABLE_AUTH")
+        .env_remove("ROUNDTABLE_GUEST")
         .env("ROUNDTABLE_GUESTS", "no")
-        .env("ROUNDTABLE_ROOMZ", "a");
+        .env("ROUNDTABLE_FLAVOUR", "a");
     let _server =
         Running(server.stdin(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap());
     let log = wait_until("the server is ready", || {
         fs::read_to_string(&log).ok().filter(|log| log.contains("ready, accepts clients"))
     });
-    assert!(log.contains("ROUNDTABLE_ROOMZ is unknown"), "{log}");
+    assert!(log.contains("ROUNDTABLE_FLAVOUR is unknown"), "{log}");
     assert!(data.join("node.json").exists());
     let guest = run(&["client", "--connect", &address, "--name", "stranger"], "hello\n");
     assert!(guest.status.code() == Some(1) && notes(&guest).contains("password"), "{guest:?}");

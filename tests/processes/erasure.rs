@@ -71,7 +71,7 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     let edit = Edit { index: typo, text: "it stays".into() };
     bob.send(&Message::of(Kind::Edit, "").with_id("f").in_room(ROOM).with_content(&edit));
     bob.wait_ack("f");
-    done(&cluster, 2, &["remove", "alice", "--messages"], "");
+    done(&cluster, 2, &["remove", "alice", "--messages", "--yes"], "");
     drop(bob);
     for server in &cluster.servers {
         wait_until("it is erased", || (!texts.iter().any(|text| has(server, text))).then_some(()));

@@ -162,7 +162,7 @@ fn old_messages_that_are_deleted_or_dropped_leave_every_file() {
     let deletion = Deletion { target: "c".into(), ..Deletion::default() };
     bob.send(&bob.message(MessageType::Delete, "d").in_room(ROOM).with_content(&deletion));
     bob.wait_ack("d");
-    done(&cluster, 2, &["remove", "alice", "--messages"], "");
+    done(&cluster, 2, &["remove", "alice", "--messages", "--yes"], "");
     wait_erased(&cluster, &[deleted, of_alice]);
     assert!(room_on(&cluster, 2) == [dropped.0.clone(), long_text(0), long_text(1)]);
 

@@ -45,7 +45,7 @@ class Restored(MachineCase):
             until("it has restarted", machine.is_ready)
             with Client(machine, "bob", PASSWORD) as bob:
                 self.assertRaisesRegex(AssertionError, "push is disabled", bob.ask, "PUSH", content={"kind": "test"})
-        trial.operate(*re.search(r"backups take-over \w+", restored.stdout)[0].split())
+        trial.operate(*re.search(r"backups take-over \w+", restored.stdout)[0].split(), "--yes")
         with Client(trial, "bob", PASSWORD) as bob:
             bob.ask("PUSH", content={"kind": "test"})
         until("the test has arrived", phone.texts)

@@ -60,7 +60,7 @@ pub enum MemberCommand {
     },
     /// Remove a voter or learner, even the leader
     ///
-    /// First wait until `roundtable explain` names no server that lacks files: the removed one may have their last copy.
+    /// The command first waits until the other members have copied that server's files.
     Remove {
         /// The server's id
         #[arg(value_parser = name::server::<NodeId>)]

@@ -80,5 +80,7 @@ pub(crate) enum KeyCommand {
         /// The previous key is lost: trust the log without checking who has written it
         #[arg(long, conflicts_with = "old_key_file")]
         old_key_lost: bool,
+        #[command(flatten)]
+        consent: crate::cli::consequences::Consent,
     },
 }

@@ -59,7 +59,9 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         // It replaces only an earlier copy of the same folder.
         Command::Backup(_) => HARMLESS,
         Command::Key { what: KeyCommand::Create { .. } } => HARMLESS,
-        Command::Key { what: KeyCommand::Seal { .. } } | Command::Factor(_) => NAMED,
+        // It makes its plan itself, because no server runs.
+        Command::Key { what: KeyCommand::Seal { .. } } => Ok(None),
+        Command::Factor(_) => NAMED,
         Command::Member { what: MemberCommand::Add { .. } | MemberCommand::List, .. } => HARMLESS,
         Command::Member { what: MemberCommand::Remove { id }, args, consent } => {
             planned(&args.connect, *consent, &Intent::RemoveServer { id: id.clone() })
@@ -107,17 +109,17 @@ fn of_backups(command: &crate::cli::backups::BackupsCommand) -> Row {
     use crate::cli::backups::BackupsCommand as B;
     use crate::cli::connect::named_cluster;
     use crate::cli::explain::servers_of_chat;
-    use crate::domain::content::plan::Asks;
     match command {
         B::List { .. } | B::Try { .. } => HARMLESS,
-        // Like each regular backup, it pushes out the oldest one.
+        // It displaces no backup of an earlier period.
         B::Now { accept_loss: false, .. } => HARMLESS,
         B::Now { accept_loss: true, connect } => {
-            let mut plan = Plan::asking(Asks::Never);
+            let mut plan = Plan::default();
             plan.lose(
                 "The servers stop warning of backups that have vanished or are damaged.".into(),
             );
-            Ok(Some((plan, Consent::default(), Servers::find(connect)?)))
+            // It deletes nothing, and its flag says only that.
+            Ok(Some((plan, Consent { yes: true, ..Consent::default() }, Servers::find(connect)?)))
         }
         B::TakeOver { chat, consent, connect } => {
             let servers = Servers::find(connect)?;

@@ -24,6 +24,9 @@ pub(crate) struct JoinArgs {
     /// The join token that `roundtable init` or `roundtable invite --server` has printed
     #[arg(env = "ROUNDTABLE_JOIN_TOKEN", hide_env_values = true)]
     pub(super) token: String,
+    /// Do not ask before a data folder from before a restore or a recovery is put aside
+    #[arg(long, short)]
+    pub(super) yes: bool,
     #[command(flatten)]
     pub(super) options: JoinOptions,
     #[command(flatten)]
@@ -59,7 +62,7 @@ pub(in crate::cli) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     // All that can be checked without the key comes before the token is used up.
     let known = known.filter(|_| !install.is_new());
     if let Some(key) = known.as_ref().filter(|_| install.has_data() && may_ask) {
-        superseded::put_aside(&mut install, key, &status)?;
+        superseded::put_aside(&mut install, key, &status, args.yes)?;
     }
     if known.is_none() {
         machine.describe(&mut install)?;

@@ -3,14 +3,14 @@
 use std::io::IsTerminal as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Once, OnceLock};
+use std::sync::OnceLock;
 
 use super::Installation;
 use super::installation::PACKAGE_FOLDER;
 use crate::cli::args::ConnectArgs;
+use crate::cli::compose;
 use crate::cli::connect::{NO_ROOM, named_cluster};
 use crate::cli::output::{note, quoted};
-use crate::cli::{compose, warn};
 use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::client::fetch_status_of_room;
 use crate::client::servers::ask_everyone;
@@ -134,28 +134,6 @@ pub(in crate::cli) fn has_lost_only_folder(addresses: &[String]) -> bool {
     find().is_ok_and(|install| {
         addresses.contains(&install.local_address()) && install.peers().is_empty()
     })
-}
-
-/// Warns once if the `discovered` servers are not those of the installation. Released scripts rely on discovery coming before an
-/// installation that nobody has named.
-pub(in crate::cli) fn warn_if_passed_over(discovered: &[String]) {
-    static CHECK: Once = Once::new();
-    let used = format!("using {}, which has answered UDP discovery", discovered.join(","));
-    CHECK.call_once(|| match find() {
-        Ok(install) => {
-            let mut own = install.peers().into_iter().chain(install.get("advertise"));
-            if !own.any(|address| discovered.contains(&address)) {
-                warn(&format!(
-                    "{used}, and NOT the chat in {}; for that chat, add --connect {} --key-file {}",
-                    install.folder.display(),
-                    quoted(&install.local_address()),
-                    quoted(&install.key_file().to_string_lossy())
-                ));
-            }
-        }
-        Err(error) if named_folder().is_some() => warn(&format!("{used}; {error}")),
-        Err(_) => {}
-    });
 }
 
 /// What to do if no server answers, and the installation's server has one of the `addresses`.

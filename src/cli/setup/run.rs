@@ -248,7 +248,7 @@ fn set_up(args: &RunArgs, install: Installation) -> Result<(), StartError> {
         (None, Some(token)) => {
             drop(install);
             let (options, machine) = (args.join.clone(), args.init.machine.clone());
-            join(&JoinArgs { token: token.clone(), options, machine })?;
+            join(&JoinArgs { token: token.clone(), yes: false, options, machine })?;
         }
         (applied, _) if install.has_data() => {
             let applied = applied.unwrap_or_default();

@@ -59,7 +59,6 @@ pub(crate) struct Plan {
     /// These need consent, and are recorded. They name no account and no room, because the audit trail outlasts those.
     pub(crate) losses: Vec<String>,
     pub(crate) notes: BTreeSet<String>,
-    pub(crate) asks: Asks,
     /// Why the command would do nothing. A dry run fails with this; otherwise the command gives its own answer.
     pub(crate) obstacle: Option<String>,
     /// Why the servers refuse the command, even with consent.
@@ -70,24 +69,7 @@ pub(crate) struct Plan {
     pub(crate) ended_backups: Option<(String, ClusterId)>,
 }
 
-/// When the operator has to confirm the losses of a plan.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Asks {
-    /// The command's own words name the loss.
-    Never,
-    /// The command's words are the consent of a script, but a person is still asked.
-    InTerminal,
-    #[default]
-    #[serde(other)]
-    Always,
-}
-
 impl Plan {
-    pub(crate) fn asking(asks: Asks) -> Self {
-        Self { asks, ..Self::default() }
-    }
-
     pub(crate) fn blocked(obstacle: String) -> Self {
         Self { obstacle: Some(obstacle), ..Self::default() }
     }

@@ -4,7 +4,7 @@ use crate::client::Operator;
 use crate::client::servers::Servers;
 use crate::client::status_query::ask;
 use crate::domain::NodeId;
-use crate::domain::content::plan::{Asks, Plan};
+use crate::domain::content::plan::Plan;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::{MemberContent, MemberRole, MemberStatus};
 use crate::domain::ids::Name;
@@ -37,11 +37,11 @@ pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
     plan
 }
 
-pub(super) fn of_account(name: &Name, servers: &Servers) -> Plan {
-    let mut plan = Plan::asking(Asks::Never);
+pub(super) fn of_account(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
+    let mut plan = Plan::default();
     let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
-    let found = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls));
-    if let Some(meaning) = found.ok().and_then(|mut answer| answer.found.pop())
+    let mut answer = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls))?;
+    if let Some(meaning) = answer.found.pop()
         && meaning.messages > 0
         && meaning.ids.iter().all(|id| **id == **name)
     {
@@ -50,11 +50,11 @@ pub(super) fn of_account(name: &Name, servers: &Servers) -> Plan {
             counted(meaning.messages, "message")
         ));
     }
-    plan
+    Ok(plan)
 }
 
 pub(super) fn of_certificates(servers: &Servers) -> Result<Plan, StartError> {
-    let (mut plan, status) = (Plan::asking(Asks::Never), servers.status()?);
+    let (mut plan, status) = (Plan::default(), servers.status()?);
     let names = status.operation.acme.iter().flat_map(|acme| &acme.names);
     let count = names.filter(|name| name.until_ms.is_some()).count() as u64;
     if count > 0 {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::neighbour::{Neighbour, order, survey};
 use crate::client::servers::Servers;
-use crate::domain::content::plan::{Asks, Plan};
+use crate::domain::content::plan::Plan;
 use crate::domain::content::settings::RETENTION;
 use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
@@ -131,8 +131,7 @@ fn compare(
 
 pub(super) fn of_lost_site(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
     let listing = survey(servers, [Class::Site.of(name)].into())?;
-    // `--lost` is the consent of a script. A person is asked, because this cannot be undone.
-    let mut plan = Plan::asking(Asks::InTerminal);
+    let mut plan = Plan::default();
     let Survey { homes, accounts, sole_rooms: (count, rooms), .. } = &listing.survey;
     if homes.is_empty() {
         return Ok(Plan::blocked(format!("there is no site {name}")));

@@ -8,7 +8,7 @@ use super::{own_cluster, still_answers};
 use crate::client::servers::Servers;
 use crate::domain::content::ancestry::Successor;
 use crate::domain::content::operation::{Original, Ownership};
-use crate::domain::content::plan::{Asks, Plan};
+use crate::domain::content::plan::Plan;
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest, Text};
 use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::plural::counted;
@@ -97,7 +97,7 @@ fn list_backups(
 
 pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, StartError> {
     let (servers, statuses) = own_cluster(servers)?;
-    let (mut plan, name) = (Plan::asking(Asks::Never), name_of(chat));
+    let (mut plan, name) = (Plan::default(), name_of(chat));
     let other = chat.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
     let waiting = other.map_or_default(|id| waiting_settings(&statuses, id));
     let backups = match other {
@@ -111,18 +111,17 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
     plan.lose(format!("This chat takes over from {name}. It gets: {}.", taken.join("; ")));
     if is_successor(chat, &statuses) {
         plan.lose(format!("This chat lacks all that people have written in {name}."));
-        return Ok(Plan { asks: Asks::Always, ..plan });
+        return Ok(plan);
     }
     let Some(original) = find_original(chat, &statuses) else {
         plan.lose(format!(
             "No server knows the addresses of {name}, so check yourself that it is gone."
         ));
-        return Ok(Plan { asks: Asks::InTerminal, ..plan });
+        return Ok(plan);
     };
     let newer = backups.iter().filter(|(ms, listed)| is_after_restore(original, **ms, listed));
     let newer = newer.count() as u64;
     if newer > 0 {
-        plan.asks = Asks::Always;
         plan.lose(format!("Beyond what the restore saw, {name} has made {}. It may still run, and this chat lacks its later messages.", counted(newer, "backup")));
     }
     Ok(plan)

@@ -65,7 +65,8 @@ def accounts(chat):
     for line in ("factor require max", "factor reset max", "user disable 'Max Power'", "user remove nobody", "user remove revoked --messages"):
         chat.command(line)
     chat.post("said", "ops", "forget me", by="max")
-    chat.command("user remove max --messages", lambda: until("the message is deleted", lambda: chat.http("GET", "rooms/ops/messages/$said")[0] == 404))
+    chat.command("user remove max --messages")
+    chat.command("user remove max --messages --yes", lambda: until("the message is deleted", lambda: chat.http("GET", "rooms/ops/messages/$said")[0] == 404))
 
 
 def pipes(chat):

@@ -72,7 +72,7 @@ impl Operator {
             (self.chat_id()?, self.prepare(SERVERS, Some(self.cluster.place.clone()))?);
         self.cluster.servers.iter_mut().for_each(Server::kill);
         self.restore(&chat, new)?;
-        self.operate(&["backups", "take-over", &chat])?;
+        self.operate(&["backups", "take-over", &chat, "--yes"])?;
         self.wait("files stay on the disks", |it| {
             it.cluster.servers.iter().flat_map(cached_files).next().is_none()
         })
