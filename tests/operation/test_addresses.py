@@ -161,9 +161,15 @@ class Addresses(MachineCase):
 
     def test_each_word_for_off_works_in_init_and_in_the_settings(self):
         (chat,) = self.machines(1)
-        for flags in (["--backup-to", "off", "--chat-url", "no"], ["--backup-to", "None"]):
-            chat.set_up("init", *flags)
+
+        def assert_all_are_off():
             values = settings_of(chat)
             self.assertEqual([values["backup-to"], values["chat-url"], values["guests"]], ["none", "none", "no"])
-            chat.operate("settings", "set", f"backup-to={self.folder()}", "guests=none")
+
+        chat.set_up("init", "--backup-to", "off", "--chat-url", "no")
+        assert_all_are_off()
+        chat.operate("settings", "set", f"backup-to={self.folder()}", "guests=none")
+        self.assertRegex(chat.set_up("init", "--backup-to", "None", code=1).stderr, "(?s)ends the automatic backups.*--yes to roundtable settings")
+        chat.operate("settings", "set", "backup-to=None", "--yes")
+        assert_all_are_off()
         self.assertIn("cannot be turned off", chat.operate("settings", "set", "backup-every=off", code=1).stderr)

@@ -179,17 +179,16 @@ class CommandLine(MachineCase):
         self.assertRegex(machine.set_up("init", "--backup-to", place).stderr, "NEW and empty, but .* backups? of an earlier chat")
         until("explain repeats the warning", lambda: "backups of an earlier chat" in machine.operate("explain").stdout)
 
-    def test_a_named_installation_wins_over_discovery_and_another_one_is_warned_of(self):
+    def test_an_installation_wins_over_discovery(self):
         (machine,) = self.machines(1)
         machine.set_up("init")
         script = """ip link set lo up; "$0" server --id other --data "$1/data" --log off & trap "kill $!; wait" EXIT
             until "$0" status --check ready; do kill -0 $! || exit; done >/dev/null 2>&1
-            ! ROUNDTABLE_DIR="$2" "$0" status && ! "$0" status --dir "$2" && ! "$0" status --dir "$1" && cd "$2" && "$0" status"""
+            ! ROUNDTABLE_DIR="$2" "$0" status && ! "$0" status --dir "$2" && ! "$0" status --dir "$1" && cd "$2" && ! "$0" user remove tomo --messages"""
         done = run("--map-root-user", "--net", "sh", "-c", script, Path(PROGRAM).resolve(), self.folder(), machine.folder, program="unshare")
         # The machine's server is outside this network namespace.
-        self.assertEqual(done.stderr.count(f"no server answers ({machine.address}"), 2, done.stderr)
+        self.assertEqual(done.stderr.count(f"no server answers ({machine.address}"), 3, done.stderr)
         self.assertIn("which has no chat", done.stderr)
-        self.assertEqual(done.stderr.count(f"for that chat, add --connect {machine.address}"), 1, done.stderr)
 
     def test_commands_take_the_key_the_backups_and_the_members_from_the_installation(self):
         (first, second, _), place = self.found(self.machines(3)), self.folder()

@@ -78,7 +78,7 @@ class Recover(MachineCase):
         self.assertIn("still runs", third.operate("backups", "take-over", id_of(first), "--yes", code=1).stderr)
         third.close()
         second.close()
-        self.assertIn("before a restore", second.set_up("join", tokens_in(done)[0], code=1).stderr)
+        self.assertRegex(second.set_up("join", tokens_in(done)[0], code=1).stderr, "(?s)has taken over.*add --yes")
         shutil.rmtree(second.data)
         for machine, token in zip((second, new), tokens_in(done), strict=True):
             machine.set_up("join", token)
