@@ -348,6 +348,7 @@ impl WebGateway {
                         takes_guests: status.operation.takes_guests.unwrap_or(!self.refuses_guests),
                         is_proxied: head.is_proxied,
                         offers_authority: self.offers_authority(),
+                        has_accounts: status.order.is_some(),
                     };
                     if path == "/manifest.webmanifest" {
                         let (team, logo) = (&status.operation.team, &status.operation.logo);

@@ -38,11 +38,12 @@ pub(super) struct File {
     path: String,
     bytes: Cow<'static, [u8]>,
     /// Computed when first asked for. A template has one for each [`Facts::number`]. Other files use only the first.
-    gzipped: [OnceLock<Option<Vec<u8>>>; 8],
+    gzipped: [OnceLock<Option<Vec<u8>>>; 16],
 }
 
 /// What the chat page has to know before it connects.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Facts {
     /// Whether users without an account may chat.
     pub(super) takes_guests: bool,
@@ -50,6 +51,8 @@ pub(super) struct Facts {
     pub(super) is_proxied: bool,
     /// Whether the server has the page `certificate`.
     pub(super) offers_authority: bool,
+    /// Whether the design has accounts.
+    pub(super) has_accounts: bool,
 }
 
 /// All contents by the path of their URL: the `sources`, which tests import one by one, the bundles of the chat page, the emoji, and the user's guide.
@@ -205,18 +208,21 @@ fn without_comments(script: &[u8]) -> Vec<u8> {
 }
 
 impl Facts {
-    /// A different number below 8 for each combination.
+    /// A different number below 16 for each combination.
     fn number(self) -> usize {
         usize::from(self.takes_guests)
             + 2 * usize::from(self.is_proxied)
             + 4 * usize::from(self.offers_authority)
+            + 8 * usize::from(self.has_accounts)
     }
 
     /// The facts as attributes of an HTML element.
     fn attributes(self) -> String {
-        let [guests, proxy, authority] =
-            [self.takes_guests, self.is_proxied, self.offers_authority]
+        let [guests, proxy, authority, accounts] =
+            [self.takes_guests, self.is_proxied, self.offers_authority, self.has_accounts]
                 .map(|is_so| if is_so { "yes" } else { "no" });
-        format!(r#"data-guests="{guests}" data-proxy="{proxy}" data-authority="{authority}""#)
+        format!(
+            r#"data-guests="{guests}" data-proxy="{proxy}" data-authority="{authority}" data-accounts="{accounts}""#
+        )
     }
 }

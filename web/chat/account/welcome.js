@@ -155,7 +155,7 @@ export class Welcome {
     $("user-name").labels[0].textContent = what === "name" ? t("Others see you as") : t("User name, for logins and @mentions");
     this.#showUserName();
     $("welcome-title").textContent = teamName();
-    $("use-password").hidden = true;
+    $("use-password").hidden = what !== "name" || facts.accounts === "no";
     $("join").disabled = false;
     $("join").textContent = { name: tc("the chat", "Join"), password: t("Log in"), new: t("Set password and join") }[what];
     $("name").labels[0].textContent = what === "password" ? t("Your user name or e-mail address") : t("Your name");
@@ -166,9 +166,7 @@ export class Welcome {
     if (what === "name") askStatus((status) => $("welcome").dataset.asks === "name" && this.#showWhoIsHere(status));
   }
 
-  #showWhoIsHere({ design, rooms = [], hidden_rooms: hidden }) {
-    // The design `ring` has no accounts.
-    $("use-password").hidden = design === "ring";
+  #showWhoIsHere({ rooms = [], hidden_rooms: hidden }) {
     // Some servers tell strangers no names.
     if (hidden !== undefined) return;
     const names = [...new Set(rooms.flatMap((room) => room.members))];
