@@ -130,6 +130,7 @@ bots-test: build ## Slack's SDKs and Alertmanager against three servers, in a ne
 minio-test: build ## files in MinIO, with HTTPS, a region, a session token and a virtual host (minio, of conda-forge's minio-server)
 	MINIO=1 $(OPERATION) -k WithMinio
 
+sites-test: BUILD += --features planted-faults
 sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them (weed)
 	$(SITES_TEST)
 

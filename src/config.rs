@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The command line is parsed first. Then [`flags_and_warnings`] turns the settings file into further flags. So each setting is described
-//! and checked in one place, [`ServerSettings`].
+//! and checked in one place: a machine's in [`ServerSettings`], and the [chat's](chat) in the table that `settings set` uses, too.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -18,9 +18,10 @@ use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 use crate::domain::input::address::SERVER_PORT;
 use crate::domain::input::name;
 use crate::error::StartError;
-use crate::server::settings::{Retain, RoomAge, Timing};
+use crate::server::settings::{AckRule, Timing};
 
 pub(crate) mod addresses;
+pub(crate) mod chat;
 mod file;
 pub(crate) mod given;
 pub mod key_file;
@@ -57,7 +58,7 @@ impl ServerSettings {
         if self.tls_cert.is_some() && self.key.is_none() {
             return usage("--tls-cert needs the key of the cluster, too: --key-file FILE".into());
         }
-        if self.guests == "no" && !self.design.has_one_order() && self.key.is_none() {
+        if !self.chat.rules().takes_guests && !self.design.has_one_order() && self.key.is_none() {
             let problem = "has no accounts; with --guests no its users share a password that is made from the key: add --key-file FILE";
             return usage(format!("the design {} {problem}", self.design));
         }
@@ -79,11 +80,11 @@ impl ServerSettings {
         self.peers = listed_addresses("--peers", &self.peers, SERVER_PORT)?;
         self.peers.retain(|peer| !own.contains(&Some(peer.clone())));
         self.ntp = listed_addresses("--ntp", &self.ntp, NTP_PORT)?;
+        let chat_url = self.chat.rules().chat_url;
         self.web_host
-            .extend(self.chat_url.iter().filter_map(|it| it.split('/').nth(2)).map(String::from));
+            .extend(chat_url.iter().filter_map(|it| it.split('/').nth(2)).map(String::from));
         self.web_host = listed_web_hosts(&self.web_host)?;
         self.check_rooms()?;
-        self.check_retain_room()?;
         if self.tls_cert.is_some() != self.tls_key.is_some() {
             return usage("--tls-cert and --tls-key belong together; give both".into());
         }
@@ -104,23 +105,19 @@ impl ServerSettings {
         Ok(())
     }
 
-    fn check_retain_room(&mut self) -> Result<(), StartError> {
-        self.tuning.retain_room.retain(|item| *item != settings::empty_item());
-        RoomAge::must_agree(&self.tuning.retain_room)
-            .or_else(|problem| usage(format!("--retain-room {problem}")))
-    }
-
     /// Refuses settings that the design does not support.
     fn check_design(&self) -> Result<(), StartError> {
-        let has_log = self.design.has_one_order();
-        let problem = if !has_log && self.tuning.retain != Retain::Everything {
-            "keeps all messages, because a server that returns may lack them; remove --retain, or use --design raft"
-        } else if !has_log
-            && (!self.tuning.retain_room.is_empty() || self.tuning.erase_within.is_some())
-        {
-            "deletes no messages; remove --retain-room and --erase-within, or use --design raft"
-        } else if !has_log && self.stores.are_used() {
-            "has no files, and no automatic backups; remove --files-at and --backup-to, or use --design raft"
+        let mut beyond = self.chat.beyond(self.design);
+        if !self.design.has_one_order() {
+            beyond.extend((self.ack != AckRule::default()).then(|| "--ack".into()));
+            beyond.extend(self.local_backups.as_ref().map(|_| "--local-backups".into()));
+            beyond.extend(self.recover.map(|_| "--recover".into()));
+        }
+        let problem = if !beyond.is_empty() {
+            &format!(
+                "keeps all messages, and has no accounts, files or automatic backups; remove {}, or use --design raft",
+                beyond.join(" and ")
+            )
         } else if self.design.elects_by_itself() && self.election.is_some() {
             "has its own leader election; remove --election and ROUNDTABLE_ELECTION"
         } else {

@@ -97,7 +97,7 @@ pub(crate) enum Command {
     Backups(super::backups::BackupsCommand),
     /// Get and renew public TLS certificates automatically (ACME), and list them
     Certificates(super::certificates::CertificatesArgs),
-    /// Copy the data folder of a server while it runs
+    /// Write an encrypted backup of a server's data folder and all files, while the server runs
     #[command(after_help = examples::BACKUP_EXAMPLES)]
     Backup(BackupArgs),
     /// Make a new data folder from a backup, as the cluster was at some time

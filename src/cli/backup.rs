@@ -1,4 +1,4 @@
-//! `roundtable backup` copies a data folder while its server runs, and says how to restore it. `roundtable verify` checks one.
+//! `roundtable backup` backs up a data folder while its server runs. `roundtable verify` checks a data folder or a backup.
 
 use super::Outcome;
 use super::args::offline::SourceOptions;
@@ -8,9 +8,10 @@ use super::render::local;
 use super::source::Source;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
-use crate::server::replicated_log::offline::{self, Replay, Restorable};
-use crate::storage::uploads::Uploads;
-use crate::storage::{Verified, back_up, verify};
+use crate::server::replicated_log::offline::{self, Replay};
+use crate::storage::{Verified, verify};
+
+mod write;
 
 pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
     if let Some(word @ ("list" | "try" | "take-over")) = args.from.to_str()
@@ -20,19 +21,7 @@ pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
             "there is no folder {word}; did you mean: roundtable backups {word}"
         )));
     }
-    let backup =
-        back_up::<Restorable>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
-    say!("{} has {} verified records", args.to.display(), backup.records);
-    say_last(&backup);
-    if Uploads::in_folder(&args.from).is_cache() {
-        super::warn(
-            "files that are only in the bucket are not in this copy; --backup-to includes them",
-        );
-    }
-    if backup.cluster_id.is_some() {
-        say!("to restore the cluster from it: roundtable restore {} DATA", args.to.display());
-    }
-    Ok(Outcome::Done)
+    write::write(args).map(|()| Outcome::Done)
 }
 
 pub(super) fn run_verify(

@@ -27,7 +27,7 @@ use crate::domain::content::operation::{Order, Ordered, Progress, Skip, Task};
 use crate::domain::visible::visible;
 use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
-use crate::server::plans::take_over::waiting_settings;
+use crate::server::plans::take_over::inheritance;
 use crate::storage::objects::generations::Backups;
 
 mod list;
@@ -77,7 +77,7 @@ pub(crate) enum BackupsCommand {
     },
     /// After a restore: declare the original chat gone for good. This chat takes over its clients, bucket and certificates, and later deletes its backups
     TakeOver {
-        /// The id of the chat that is gone, as `roundtable explain` names it
+        /// The id of the chat that is gone, as `roundtable explain` names it; needed unless only a bucket without an owner is taken over
         chat: Option<ClusterId>,
         #[command(flatten)]
         consent: Consent,
@@ -126,7 +126,7 @@ fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartE
     say!("messages: {messages}");
     say_last(&restored.verified);
     source.check_files(state.files.needed_files())?;
-    say!("this backup can be restored; the trial has changed nothing");
+    say!("this backup can be restored; this command has changed nothing");
     Ok(())
 }
 
@@ -152,7 +152,7 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
         {
             is_done = super::certificates::take_over(&servers, from)?;
         }
-        is_done |= resume_settings(connect, &found, from)?;
+        is_done |= resume_settings(connect, (&servers, &found), from)?;
     }
     for (ClusterStatus { node, .. }, progress) in found.iter().zip(order(&servers, task)) {
         match progress {
@@ -187,10 +187,10 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
 /// Sets the places that have waited since this chat was restored from `original`. Returns whether there were any.
 fn resume_settings(
     connect: &ConnectArgs,
-    said: &[ClusterStatus],
+    (servers, said): (&Servers, &[ClusterStatus]),
     original: ClusterId,
 ) -> Result<bool, StartError> {
-    let wanted = waiting_settings(said, original);
+    let wanted = inheritance(original, servers, said)?.settings;
     if wanted.is_empty() {
         return Ok(false);
     }

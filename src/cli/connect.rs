@@ -109,6 +109,8 @@ impl Servers {
                 *INSTALLED.lock() = Some((args.clone(), completed.clone()));
                 return Self::locate(&completed);
             }
+            // This user may not read it, and has not said that another chat is meant.
+            Err(error @ StartError::Data { .. }) => return Err(error),
             Err(error) => error,
         };
         if tls.is_some() && !may_log_in(args)? {

@@ -63,7 +63,7 @@ pub(super) fn fetch_plan(intent: &Intent, servers: &Servers) -> Result<Plan, Sta
             plans::make(intent, servers).ok().filter(|own| !own.is_partial).unwrap_or(plan)
         }
         Some(plan) if plan.veto.is_some() => plan,
-        // A trial may run in an isolated network, so that only the operator's computer reaches the original.
+        // A rehearsal may run in an isolated network, so that only the operator's computer reaches the original.
         Some(plan) => Plan { veto: plans::veto(intent, servers).unwrap_or_default(), ..plan },
     };
     plan.veto.take().map_or(Ok(plan), |veto| Err(StartError::Other(veto)))

@@ -54,6 +54,13 @@ pub(super) fn must_be_spelt_right(command: &args::Command) -> Result<(), StartEr
         )));
     }
     let unknown = unknown(&with_variables(args::definition()), std::env::vars_os());
+    for setting in crate::config::chat::names() {
+        if let Some((name, _)) = unknown.iter().find(|(name, _)| *name == variable_of(&setting)) {
+            return Err(StartError::Usage(format!(
+                "no server starts with the variable {name}; remove it, and run: roundtable settings set {setting} VALUE"
+            )));
+        }
+    }
     match unknown.into_iter().find_map(|(name, nearest)| Some((name, nearest?))) {
         Some((name, nearest)) => Err(StartError::Usage(format!(
             "no server starts with the variable {name}; rename it to {nearest}, or remove it"

@@ -27,18 +27,22 @@ mod chat_address;
 pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
     let now_ms = || jiff::Timestamp::now().as_millisecond().unsigned_abs();
-    let (began_ms, answers) = (now_ms(), ask_everyone(addresses.clone(), tls.as_ref()));
+    let (began_ms, mut answers) = (now_ms(), ask_everyone(addresses.clone(), tls.as_ref()));
     let asked_ms = began_ms..=now_ms();
+    answers.extend(crate::client::servers::unmet_with_other_key(&answers, tls.as_ref()));
+    let has_other_key = answers.iter().any(crate::client::explain::ServerAnswer::has_other_key);
     let said = answers.iter().filter_map(|it| Some((&*it.address, it.status.as_ref().ok()?)));
     let mut findings = diagnose(&answers);
     let said: Vec<_> = said.collect();
     if said.is_empty()
+        && !has_other_key
         && let Some(remedy) = super::setup::remedy_for_stopped(&addresses)
     {
         findings[0].remedy = Some(remedy);
     }
     if findings[0].is_not_founded()
         && said.len() == 1
+        && !has_other_key
         && super::setup::has_lost_only_folder(&addresses)
     {
         findings[0].what = "Nobody can write: this machine's server has an empty data folder, and knows no other server.".into();
@@ -138,7 +142,7 @@ pub(super) fn servers_of_chat(
             Err(error) => super::warn(&format!("{} is left out: {error}", answer.address)),
         }
     }
-    // Another chat, such as a trial, may run at the address of a member that is down.
+    // Another chat, such as a rehearsal, may run at the address of a member that is down.
     let named = found.iter().filter(|(_, (_, address))| servers.addresses.contains(address));
     let named: Vec<_> = named.map(|((chat, _), _)| *chat).collect();
     found.retain(|(chat, _), (_, address)| {

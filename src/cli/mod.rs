@@ -272,7 +272,10 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
                 plan.lose("Without --key-file, this removes the folder's key. Its server then notices no changed log, and can listen only on this machine.".into());
             }
             if plan.confirm(consent)? {
+                source::choice::check_folder(&config::stores::Place::Folder(data.clone()))?;
                 change_key(&data, old, new.as_ref())?;
+                let key = if new.is_some() { "the new key" } else { "no key" };
+                output::say!("{} has {key} now. Start its server with {key}.", data.display());
             }
             Ok(Outcome::Done)
         }

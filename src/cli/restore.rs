@@ -8,7 +8,7 @@ use clap::Args;
 use super::args::offline::SourceOptions;
 use super::backup::say_last;
 use super::output::{json_line, note, say, show};
-use super::render::local;
+use super::render::{counted, local};
 use super::source::Source;
 use super::{Outcome, warn};
 use crate::config::key_file::given_key;
@@ -26,8 +26,9 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::server::replicated_log::settings::values_of;
+use crate::storage::backup::design_of;
 use crate::storage::uploads::Uploads;
-use crate::storage::{Stored, Verified, original, verify};
+use crate::storage::{Stored, Verified, copy_folder, original, verify};
 
 mod files;
 
@@ -92,7 +93,18 @@ pub(crate) struct ExportOptions {
 }
 
 pub(super) fn run(args: &RestoreArgs, options: &SourceOptions) -> Result<Outcome, StartError> {
-    let restored = restore(args, options, None, |_, _| Ok(()))?;
+    let key = given_key(args.key_file.as_deref())?;
+    let source = open(args, options, key.as_ref())?;
+    if design_of(source.folder(), key.as_ref())? == "ring"
+        && args.until_ms.is_none()
+        && args.skip.is_empty()
+    {
+        let (verified, ()) = copy_folder(source.folder(), &args.to, key.as_ref())?;
+        say!("{} is a copy of the data folder; start its server with it", args.to.display());
+        say_last(&verified);
+        return Ok(Outcome::Done);
+    }
+    let restored = restore_from(args, (&source, key.as_ref()), None, |_, _| Ok(()))?;
     restored.announce(&args.to);
     let Restored { node_id, verified, .. } = restored;
     if let Some(cluster_id) = verified.cluster_id {
@@ -130,15 +142,36 @@ pub(super) fn restore(
     accept: impl FnOnce(&ReplicatedStorage, &Values) -> Result<(), StartError>,
 ) -> Result<Restored, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    let source = Source::open(&args.from, options, key.as_ref(), (args.until_ms, Some(&args.to)))?;
+    restore_from(args, (&open(args, options, key.as_ref())?, key.as_ref()), server, accept)
+}
+
+fn open(
+    args: &RestoreArgs,
+    options: &SourceOptions,
+    key: Option<&Key>,
+) -> Result<Source, StartError> {
+    let source = Source::open(&args.from, options, key, (args.until_ms, Some(&args.to)))?;
     source.generation().inspect(|it| say!("restoring {it}"));
-    let (id, new_key) = server.map_or((None, key.as_ref()), |(id, key)| (Some(id), Some(key)));
+    Ok(source)
+}
+
+/// [`restore`] from an open `source`, which has this `key`.
+fn restore_from(
+    args: &RestoreArgs,
+    (source, key): (&Source, Option<&Key>),
+    server: Option<(NodeId, &Key)>,
+    accept: impl FnOnce(&ReplicatedStorage, &Values) -> Result<(), StartError>,
+) -> Result<Restored, StartError> {
+    let (id, new_key) = server.map_or((None, key), |(id, key)| (Some(id), Some(key)));
     let undo = files::Undo::prepare(&args.to);
-    let mut restored = restore_log(args, &source, id, new_key)?;
+    let mut restored = restore_log(args, source, id, new_key)?;
     let copy_files = || {
         let log = log_in(&args.to, new_key)?;
         let (mut named, present) = (log.named_files(), source.files().listed()?);
         named.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
+        if args.until_ms.is_some() {
+            keep_withdrawals(args, source, new_key)?;
+        }
         // Another entry may crash the state, too.
         let needed = if args.skip.is_empty() {
             let state = log.into_state();
@@ -149,7 +182,7 @@ pub(super) fn restore(
         } else {
             named.clone()
         };
-        files::restore(&source, &needed, &args.to)?;
+        files::restore(source, &needed, &args.to)?;
         // The deleted ones, for a later `--until`. The server erases them in time, and the chat is whole without them.
         let (files, deleted) =
             (Uploads::in_folder(&args.to), named.keys().filter(|id| !needed.contains_key(id)));
@@ -158,6 +191,30 @@ pub(super) fn restore(
     };
     copy_files().map_err(|error| undo.after(&error))?;
     Ok(restored)
+}
+
+/// Notes in the restored folder which logins and roles the chat has withdrawn after `--until`.
+fn keep_withdrawals(
+    args: &RestoreArgs,
+    source: &Source,
+    key: Option<&Key>,
+) -> Result<(), StartError> {
+    let latest = if args.skip.is_empty() {
+        source.latest_state(&args.to)?
+    } else {
+        source.read(&Wanted { until_ms: None, skip: args.skip.clone() })?.1.into_state()
+    };
+    let entries = log_in(&args.to, key)?.into_state().people.withdrawn_by(&latest.people);
+    if entries.is_empty() {
+        return Ok(());
+    }
+    say!(
+        "keeping {}: revoked tokens, new passwords, lower roles, and disabled accounts; an account that was removed returns disabled",
+        counted(entries.len() as u64, "later withdrawal")
+    );
+    original::write_withdrawals(&args.to, &entries).map_err(|error| {
+        StartError::Other(format!("cannot write to {}: {error}", args.to.display()))
+    })
 }
 
 /// Writes all but the shared files, with `key`.

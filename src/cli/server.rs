@@ -23,14 +23,11 @@ use crate::network::tls::{ClientTls, PublicCertificate, ServerTls};
 use crate::network::tls::{PrivateCertificates, Site};
 use crate::server::core::health_checks::HealthTiming;
 use crate::server::server_node::recovery::LogOpening;
-use crate::server::settings::{
-    Admission, ClientLimits, ERASE_WITHIN, FILE_BYTES_MAX, FILE_QUOTA, NodeConfig, Timing,
-    UNCOMMITTED_BYTES_MAX,
-};
+use crate::server::settings::{Admission, ClientLimits, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX};
 use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::refusers::Refusers;
-use crate::storage::{DataFolder, LogOptions, Seal};
+use crate::storage::{DataFolder, LogOptions, Seal, discarded, original};
 use crate::system::logging::{self, NodeLabel};
 use crate::system::threads::Threads;
 use crate::system::{limits, open_files};
@@ -43,7 +40,8 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     for warning in &config.warnings {
         log::warn!("{warning}");
     }
-    if config.registration_open && config.design.has_one_order() {
+    let rules = config.chat.rules();
+    if rules.is_registration_open {
         log::warn!("--registration open: anyone who reaches this server can take a free name");
     }
     #[cfg(feature = "planted-faults")]
@@ -53,15 +51,13 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
         return Err(StartError::Usage(format!("--plant {name:?} does not exist")));
     }
     let proxies = trusted_proxies(&config)?;
-    let (stores, mut shared) = (config.stores.open()?, config.given.read()?);
-    let outbound = config.stores.bucket.outbound.read()?;
+    let (outbound, mut shared) = (config.outbound.read()?, config.given.read()?);
     // The package has another default.
-    shared.insert("guests".into(), Setting::Value(config.guests.clone()));
-    let provider = config.sign_on.provider(config.design)?;
-    if provider.is_some() && config.guests != "no" {
+    shared.extend(rules.text("guests").map(|guests| ("guests".into(), Setting::Value(guests))));
+    let started = Arc::new(Started::new(&config, &shared)?);
+    if started.has_provider() && rules.takes_guests {
         log::warn!("--oidc-issuer without --guests no: public rooms are open without a sign-on");
     }
-    let started = Arc::new(Started::new(&config, &shared, provider, stores));
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
@@ -69,18 +65,18 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     loop {
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, room, label.clone())?;
-        node.core.settings.passwords = config.sign_on.passwords;
+        let mut rules = rules.clone();
+        rules.limits = node.core.config.limits;
+        rules.install(&mut node.core);
         node.core.settings.outside = Some(started.clone());
-        node.core.settings.is_registration_open = config.registration_open;
-        node.core.settings.push_contact.clone_from(&config.push_contact);
         node.core.settings.outbound.clone_from(&outbound);
-        node.core.settings.chat_url.clone_from(&config.chat_url);
-        node.core.cluster.original = crate::storage::original::read(&config.data());
+        node.core.cluster.original = original::read(&config.data());
+        node.set_withdrawals(original::read_withdrawals(&config.data()).map_err(|error| {
+            let problem = "cannot read withdrawals.json; restore again".into();
+            StartError::Data { path: config.data(), problem, source: Some(error) }
+        })?);
         node.core.settings.has_proxy = !proxies.is_empty();
         node.core.settings.shared.clone_from(&shared);
-        node.core.settings.file_bytes_max = config.file_bytes_max.unwrap_or(FILE_BYTES_MAX);
-        node.core.settings.file_quota =
-            config.file_quota.unwrap_or(FILE_QUOTA).min(crate::domain::checked::NUMBER_MAX);
         match node.run_behind(outside, proxies.clone(), Some(&config.data()), &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(
@@ -90,7 +86,8 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
                 folder.new_disk_id(false, &mut fastrand::Rng::new())?;
             }
             Err(StartError::Diverged(reason)) => {
-                let aside = folder.set_log_aside(&mut fastrand::Rng::new())?;
+                let (data, rng) = (config.data(), &mut fastrand::Rng::new());
+                let aside = discarded::discard_log((&mut folder, &data), config.key.as_ref(), rng)?;
                 log::error!(
                     "{reason}: this data folder was changed, or restored from a different copy. This server counts \
                      as wiped and fetches everything from the others; its old log is set aside in {}",
@@ -175,7 +172,7 @@ impl PreparedServer {
 
 /// What the algorithms of the server need to know.
 fn node_config(config: &ServerSettings, folder: &DataFolder, address: &Address) -> NodeConfig {
-    let tuning = &config.tuning;
+    let (tuning, rules) = (&config.tuning, config.chat.rules());
     let mut timing = Timing::default();
     timing.detector.heartbeat_interval = Duration::from_millis(tuning.heartbeat_interval_ms);
     timing.detector.server_timeout = Duration::from_millis(tuning.server_timeout_ms);
@@ -191,27 +188,20 @@ fn node_config(config: &ServerSettings, folder: &DataFolder, address: &Address) 
         peers: config.peers.clone(),
         rooms: config.rooms.clone(),
         discovery: !config.no_discovery,
-        admission: match config.guests.as_str() {
-            "no" => Admission::Accounts,
-            _ => Admission::Everyone,
-        },
+        admission: if rules.takes_guests { Admission::Everyone } else { Admission::Accounts },
         timing,
         bootstrap_expect: config.bootstrap_expect,
         recover: config.recover,
         ack: config.ack,
         compact_after: tuning.compact_after,
-        retain: tuning.retain,
-        retain_rooms: tuning.retain_room.clone(),
-        erase_within: tuning.erase_within.unwrap_or(ERASE_WITHIN),
+        retain: rules.retain,
+        retain_rooms: rules.retain_rooms,
+        erase_within: rules.erase_within,
         log_tail_bytes: tuning.log_tail_bytes,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
         limits: ClientLimits {
-            rooms_max: tuning.rooms_max,
-            rooms_per_user: tuning.rooms_per_user,
-            request_share: tuning.request_share,
-            bytes_per_day: tuning.bytes_per_day,
             history_memory_max: tuning.history_memory_max.unwrap_or_else(|| limits::memory() / 2),
-            accounts_max: tuning.accounts_max,
+            ..rules.limits
         },
         seed: fastrand::Rng::new().get_seed(),
     }

@@ -17,13 +17,12 @@ use crate::config::ServerSettings;
 use crate::config::options::choice;
 use crate::domain::NodeId;
 use crate::domain::content::settings::{
-    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
+    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
 };
 use crate::domain::input::keyword;
 use crate::domain::input::secret_file;
 use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
-use crate::server::replicated_log::settings::Rules;
 use crate::system::text::read_text;
 
 mod change;
@@ -35,7 +34,8 @@ const SECRET_BYTES_MAX: u64 = 8192;
 
 const EXAMPLES: &str = "\
 A setting has the name and the values of its flag in `roundtable server --help`.
-The value none turns it off.
+The value none turns it off. A list changes by item: ITEM:remove removes one, and in
+retain-room ROOM=default does.
 
 Examples:
   roundtable settings
@@ -106,11 +106,7 @@ pub(super) fn run(args: &SettingsArgs) -> Result<Outcome, StartError> {
 
 /// The command `settings` with the names of the settings as possible values. Only for completions: as a parser, it would refuse values.
 pub(super) fn with_names(settings: clap::Command) -> clap::Command {
-    let server = ServerSettings::augment_args(clap::Command::new("server"));
-    let flags = server.get_arguments().filter_map(clap::Arg::get_long);
-    let outside = flags.filter(|flag| is_of_provider(flag) || is_of_stores(flag));
-    let rules = Rules::default().texts().into_iter().map(|(name, _)| name.to_string());
-    let names = PossibleValuesParser::new(rules.chain(outside.map(String::from)));
+    let names = PossibleValuesParser::new(crate::config::chat::names());
     settings.mut_subcommands(|action| {
         action
             .mut_args(|arg| if arg.is_positional() { arg.value_parser(names.clone()) } else { arg })

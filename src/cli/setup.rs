@@ -272,7 +272,7 @@ fn invite_servers(install: &Installation, own: &Servers, key: &Key) -> Result<()
     match &unreachable {
         // Outside containers, further servers can share this machine's loopback.
         Some(reason) if !compose::is_used() => say!(
-            "{reason}\nFor a trial on this machine, run each of these with its own --dir, --id and --advertise. Each works once, within an hour:\n"
+            "{reason}\nTo try three servers on this machine, run each of these with its own --dir, --id and --advertise. Each works once, within an hour:\n"
         ),
         None if !compose::is_used() => {
             say!("Run one of these on each further machine. Each works once, within an hour:\n");
@@ -333,6 +333,7 @@ fn must_be_current(status: &ClusterStatus) -> Result<(), QueryError> {
 
 /// Waits until the server takes clients.
 fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
+    let (began, mut has_said) = (Instant::now(), false);
     patiently(|| {
         let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
         if let Some((Cause::Removed, reason)) = status.obstacle()
@@ -341,12 +342,16 @@ fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
             return Err(refused("REMOVED", reason));
         }
         must_be_current(&status)?;
-        match &status.not_ready {
-            Some(reason) => Err(not_yet(format!(
-                "the server takes no clients: {reason}; see roundtable explain"
-            ))),
-            None => Ok(status),
+        let Some(reason) = &status.not_ready else { return Ok(status) };
+        if !matches!(status.obstacle(), Some((Cause::NoMajority, _))) {
+            return Err(not_yet(format!(
+                "the server runs, but takes no clients yet: {reason}; see roundtable explain"
+            )));
         }
+        if began.elapsed() > PATIENCE / 12 && !std::mem::replace(&mut has_said, true) {
+            say!("The server runs, and waits for the other machines. Start their servers.");
+        }
+        Err(not_yet("the server runs, and serves as soon as most machines of the chat do; start their servers".into()))
     })
 }
 

@@ -1,5 +1,5 @@
-//! The one reader behind `restore`, `verify`, `export` and `backups try`. It reads a data folder, a backup by hand, or a generation of the
-//! automatic backups, and writes to none of them.
+//! The one reader behind `restore`, `verify`, `export` and `backups try`. It reads a data folder, a plain backup from before version 0.10,
+//! or a generation, and writes to none of them.
 
 use std::fs::File;
 use std::io::{self, ErrorKind};
@@ -15,6 +15,7 @@ use crate::domain::content::operation::SeenCopies;
 use crate::domain::content::settings::Values;
 use crate::domain::{ClusterId, Index, Key};
 use crate::error::StartError;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
 use crate::storage::backup::NeededFiles;
 use crate::storage::objects::generations::{
@@ -48,6 +49,10 @@ struct Fetched {
 }
 
 impl Source {
+    pub(super) fn of_folder(from: &Path, key: Option<Key>) -> Self {
+        Self { from: from.into(), key, fetched: None, bucket: None }
+    }
+
     /// The chat's settings that the machine of a generation had from flags.
     pub(super) fn machine_settings(&self) -> Values {
         self.beside_log(MACHINE_SETTINGS).unwrap_or_default()
@@ -72,7 +77,9 @@ impl Source {
         let Some(Fetched { backups, generation, manifest, .. }) = &self.fetched else {
             return seen;
         };
-        for other in backups.of_cluster(generation.cluster).into_iter().flatten() {
+        seen.place = Some(backups.store.to_string());
+        let all = backups.of_cluster(generation.cluster).into_iter().flatten();
+        for other in all.filter(|other| backups.has_key_of(other)) {
             let rank = backups.manifest(&other).ok().and_then(|manifest| manifest.rank);
             // An abandoned generation may have a higher index than the chat.
             let is_abandoned =
@@ -83,12 +90,22 @@ impl Source {
         seen
     }
 
+    /// The latest state of the chat that this source has. A later generation is fetched to the disk of `near`.
+    pub(super) fn latest_state(&self, near: &Path) -> Result<ReplicatedStorage, StartError> {
+        let later = self.fetched.as_ref().map(|Fetched { backups, generation, .. }| {
+            choice::LogReader { backups, key: self.key.as_ref(), near: Some(near) }
+                .state_after(generation)
+        });
+        let own = || Ok(self.read(&Wanted::default())?.1.into_state());
+        later.transpose()?.flatten().map_or_else(own, Ok)
+    }
+
     fn beside_log<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
         let file = self.fetched.as_ref()?.folder.path().join(name);
         serde_json::from_slice(&std::fs::read(file).ok()?).ok()
     }
 
-    /// Whether `from`, which is parsed as `place`, is a backup location rather than a data folder or a backup by hand.
+    /// Whether `from`, which is parsed as `place`, is a backup location rather than a data folder or a plain backup.
     pub(super) fn has_generations(from: &Path, place: &Place) -> bool {
         let has = |name| from.join(name).exists();
         !matches!(place, Place::Folder(_))
@@ -103,7 +120,7 @@ impl Source {
         (until_ms, near): (Option<u64>, Option<&Path>),
     ) -> Result<Self, StartError> {
         let (choice, bucket) = (&options.choice, options.bucket.files()?);
-        let source = Self { from: from.into(), key: key.cloned(), fetched: None, bucket };
+        let source = Self { bucket, ..Self::of_folder(from, key.cloned()) };
         let place = Place::parse(&from.to_string_lossy()).map_err(StartError::Usage)?;
         choice::check_folder(&place)?;
         if !Self::has_generations(from, &place) {
@@ -217,7 +234,7 @@ impl Source {
                 found.map_err(|it| StartError::Other(format!("{}: {it}", self.from.display())))?;
             self.require(&needed, |id| Ok(found[&id]), "all else in this backup is intact")?;
         } else {
-            let remedy = "a server fetches it from the others when somebody downloads it; for a backup, back up to this folder again";
+            let remedy = "a server fetches it from the others when somebody downloads it; for a backup, make a new one";
             self.require(&needed, is_sound, remedy)?;
         }
         match (needed.values().flatten().count(), all - needed.len()) {

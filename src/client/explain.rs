@@ -25,6 +25,7 @@ pub(crate) mod certificates;
 pub(crate) mod clocks;
 mod condition;
 mod copies;
+mod keys;
 pub(crate) mod owners;
 pub(crate) mod recovered;
 pub(crate) mod risks;
@@ -44,8 +45,28 @@ pub(crate) use verdict::RECOVER_FROM_BACKUPS;
 pub(crate) struct ServerAnswer {
     /// The address of the server, `host:port`.
     pub(crate) address: String,
-    /// Its status, or a description of the error.
-    pub(crate) status: Result<ClusterStatus, String>,
+    pub(crate) status: Result<ClusterStatus, NoStatus>,
+}
+
+/// Why a server has given no status.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct NoStatus {
+    pub(crate) reason: String,
+    /// Whether it runs, but with another key than the asker's.
+    pub(crate) has_other_key: bool,
+}
+
+impl From<&str> for NoStatus {
+    fn from(reason: &str) -> Self {
+        Self { reason: reason.into(), has_other_key: false }
+    }
+}
+
+impl ServerAnswer {
+    pub(crate) fn has_other_key(&self) -> bool {
+        self.status.as_ref().is_err_and(|error| error.has_other_key)
+    }
 }
 
 /// The severity of a finding.
@@ -81,14 +102,18 @@ pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<NamedFinding> {
 
 /// The one list of findings. `said` has the statuses of the servers that have answered.
 fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
-    let Some(first) = said.first() else { return vec![verdict::nobody_answers(answers)] };
+    let Some(first) = said.first() else {
+        return vec![keys::instead_of_recovery(verdict::nobody_answers(answers), answers)];
+    };
     // Other remedies would keep the wrong chat alive.
     if let Some(only) = recovered::verdict(said).or_else(|| verdict::of_different_clusters(said)) {
         return vec![only];
     }
     let one_order = first.order.is_some();
     let verdict = if one_order { verdict::of_one_order(said) } else { verdict::of_ring(said) };
+    let verdict = keys::instead_of_recovery(verdict, answers);
     let mut rest = servers::findings(answers, said);
+    rest.extend(keys::findings(answers, said));
     rest.extend(recovered::findings(said));
     rest.extend(sign_on::findings(said));
     rest.extend(said.iter().flat_map(|it| sign_on::refusals(it)));

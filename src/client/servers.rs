@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::unbounded;
 
 use super::status_query::{QueryError, ask, fetch_status};
-use crate::client::explain::{ServerAnswer, still_to_ask};
+use crate::client::explain::{NoStatus, ServerAnswer, still_to_ask};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::settings::{SettingsAnswer, SettingsRequest};
 use crate::domain::{Kind, Message};
 use crate::network::host_names::pass_over;
-use crate::network::tls::ClientTls;
+use crate::network::tls::{ClientTls, OtherCluster};
 use crate::system::threads::Threads;
 
 /// How long all answers together may take. The limit for each server is shorter.
@@ -98,6 +98,19 @@ pub(crate) fn ask_everyone(addresses: Vec<String>, tls: Option<&ClientTls>) -> V
     answers
 }
 
+/// The members that no server in `answers` has met since its start, and that run with another key.
+pub(crate) fn unmet_with_other_key(
+    answers: &[ServerAnswer],
+    tls: Option<&ClientTls>,
+) -> Vec<ServerAnswer> {
+    let said = answers.iter().filter_map(|answer| answer.status.as_ref().ok());
+    let unmet = said.flat_map(|status| &status.operation.unmet_members).map(ToString::to_string);
+    let unasked = unmet.filter(|address| answers.iter().all(|answer| answer.address != *address));
+    let mut found = ask_in_parallel(unasked.collect(), tls);
+    found.retain(ServerAnswer::has_other_key);
+    found
+}
+
 fn ask_in_parallel(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<ServerAnswer> {
     let threads = Threads::new("explain");
     let (tell, told) = unbounded();
@@ -107,7 +120,10 @@ fn ask_in_parallel(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<Serve
         let (tell, tls) = (tell.clone(), tls.cloned());
         let body = move || {
             let status =
-                fetch_status(&address, "", tls.as_ref()).map_err(|error| error.to_string());
+                fetch_status(&address, "", tls.as_ref()).map_err(|error| NoStatus {
+                has_other_key: matches!(&error, QueryError::Io(cause) if OtherCluster::is_cause_of(cause)),
+                reason: error.to_string(),
+            });
             let _ = tell.send((address, status));
         };
         // A server for which the system has no thread counts as late.

@@ -7,11 +7,13 @@ use clap::{ArgMatches, Args as _};
 
 use super::ServerSettings;
 use crate::domain::content::enrolment::Setting;
+use crate::domain::content::settings::NONE;
+use crate::domain::input::keyword;
 use crate::error::StartError;
 use crate::system::text::read_text;
 
 /// The flags that concern one machine, or one start.
-const OF_MACHINE: &str = "id listen listen-irc advertise peers discovery-port key-file tls-cert tls-key data \
+const OF_MACHINE: &str = "id listen listen-irc advertise peers discovery-port key-file tls-cert tls-key data local-backups \
     bootstrap-expect recover config trace clock-error-ms plant";
 /// The largest file that a setting passes on, in bytes.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -28,7 +30,8 @@ impl Given {
                 let (id, flag) = (arg.get_id().as_str(), arg.get_long()?);
                 let values: Vec<_> =
                     matches.try_get_raw(id).ok()??.map(|it| it.to_string_lossy()).collect();
-                let is_file = arg.get_value_names().is_some_and(|it| it == ["FILE"]);
+                let is_file = arg.get_value_names().is_some_and(|it| it == ["FILE"])
+                    && !values.iter().all(|path| [NONE, ""].contains(&&*keyword(path)));
                 let is_shared = OF_MACHINE.split(' ').all(|own| own != flag);
                 (is_shared && matches.value_source(id) != Some(ValueSource::DefaultValue))
                     .then(|| (flag.into(), (values.join(","), is_file)))
@@ -44,11 +47,6 @@ impl Given {
     /// Forgets the flags that are not `wanted`.
     pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
         self.0.retain(|flag, _| wanted(flag));
-    }
-
-    /// The value of `flag` as it was given.
-    pub(super) fn get(&self, flag: &str) -> Option<&str> {
-        self.0.get(flag).map(|it| &*it.0)
     }
 
     /// The settings with the contents of their files.

@@ -88,7 +88,7 @@ impl ServerSettings {
         let Some((flag, address)) = reachable.next() else { return Ok(None) };
         if self.key.is_some() {
             let warning = "anyone who reaches this server can read its public rooms as a guest; to prevent that, use --guests no";
-            return Ok((self.guests != "no").then(|| warning.into()));
+            return Ok(self.chat.rules().takes_guests.then(|| warning.into()));
         }
         if self.insecure {
             return Ok(Some(format!(

@@ -7,7 +7,7 @@ use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::input::{Quantity, count, keyword, size, trim};
+use crate::domain::input::{Quantity, count, keyword, size};
 
 /// What a parser may return.
 pub(crate) trait Value: Clone + Send + Sync + 'static {}
@@ -42,11 +42,6 @@ pub(crate) fn millis(least: u64) -> impl TypedValueParser<Value = u64> {
         _ => Err("is neither milliseconds such as 800 nor a duration such as 2s".into()),
     };
     within(parse, least..=NUMBER_MAX)
-}
-
-/// The same for a percentage, with or without its sign.
-pub(crate) fn percent(least: u64) -> impl TypedValueParser<Value = u32> {
-    within(|text| count(trim(text).trim_end_matches('%')), least..=NUMBER_MAX)
 }
 
 /// Accepts the name of a variant of `T`.

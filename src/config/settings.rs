@@ -13,7 +13,6 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -21,23 +20,17 @@ use log::LevelFilter;
 
 use super::addresses::{check_advertise, resolve_listen_irc};
 use super::{CLUSTER, DISCOVERY_PORT, FRAME_BYTES_MAX};
-use crate::config::options::{Keyword, bytes, millis, number, percent};
-use crate::domain::ids::Name;
-pub(crate) use crate::domain::input::address::contact;
-use crate::domain::input::quantity::size;
-use crate::domain::input::{name, trim, yes_or_no};
+use crate::config::options::{Keyword, bytes, millis, number};
+use crate::domain::input::{name, yes_or_no};
 use crate::domain::{Address, ClusterId, ClusterName, Key, NodeId};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::election::ElectionKind;
-use crate::server::settings::{
-    AckRule, COMPACT_AFTER, ClientLimits, Retain, RoomAge, TAIL_BYTES, parse_age,
-};
+use crate::server::settings::{AckRule, COMPACT_AFTER, TAIL_BYTES};
 
 /// The settings of a server, from flags, the environment, a file or the defaults. The last four fields follow from the
 /// others; [`resolve`](Self::resolve) sets them.
 #[derive(Args, Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct ServerSettings {
     /// Server id, unique in the cluster
     #[arg(long, required = false, required_unless_present = "config", value_parser = name::server::<NodeId>)]
@@ -88,12 +81,12 @@ pub(crate) struct ServerSettings {
     /// Data folder [default: data/ID]
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
+    /// Folder for automatic backups while backup-to is not set; init, join and run give each machine one
+    #[arg(long, value_name = "DIR")]
+    pub(crate) local_backups: Option<PathBuf>,
     /// Start even if the log is damaged, or if the data folders were restored from older copies
     #[arg(long)]
     pub(crate) repair: bool,
-    /// Whether users without a password may chat: yes or no
-    #[arg(long, value_name = "WHETHER", default_value = "yes", value_parser = guests)]
-    pub(crate) guests: String,
     /// Rooms that exist from the start
     #[arg(long, value_name = "ROOM,…", value_delimiter = ',')]
     pub(crate) rooms: Vec<String>,
@@ -115,42 +108,19 @@ pub(crate) struct ServerSettings {
     /// Write a trace of events to FILE, one JSON object per line, for `roundtable-lab trace`
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
-    /// Whether anyone can create an account by logging in with an unused name: open or closed
-    #[arg(
-        long = "registration",
-        id = "registration",
-        value_name = "HOW",
-        default_value = "closed"
-    )]
-    #[arg(action = clap::ArgAction::Set, hide_possible_values = true)]
-    #[arg(value_parser = Keyword(PossibleValuesParser::new(["open", "closed"])).map(|how| how == "open"))]
-    pub(crate) registration_open: bool,
     /// Addresses or networks of reverse proxies, whose X-Forwarded-For names the client
     #[arg(long, value_name = "ADDRESS,…", value_delimiter = ',')]
     pub(crate) trusted_proxy: Vec<String>,
     /// Domains or networks that the cluster's certificate authority also covers, for servers that are added later
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     pub(crate) authority_for: Vec<String>,
-    /// Maximum size of a shared file [default: 100MiB]
-    #[arg(long, value_name = "BYTES", value_parser = size)]
-    pub(crate) file_bytes_max: Option<u64>,
-    /// Maximum size of all files of an account; all guests share one quota [default: 5GiB]
-    #[arg(long, value_name = "BYTES", value_parser = size)]
-    pub(crate) file_quota: Option<u64>,
-    /// E-mail or https address at which push services can reach the operator [default: the chat page's]
-    #[arg(long, value_name = "ADDRESS", value_parser = contact)]
-    pub(crate) push_contact: Option<String>,
-    /// The chat's public address, for invitations, links to messages and webhooks [default: the address of a running server]
-    #[arg(long, value_name = "URL", value_parser = crate::domain::input::address::web_url)]
-    pub(crate) chat_url: Option<String>,
     #[command(flatten)]
-    pub(crate) stores: super::stores::StoreSettings,
+    pub(crate) chat: super::chat::ChatFlags,
+    #[command(flatten)]
+    pub(crate) outbound: super::outbound::OutboundSettings,
     /// The settings that were given, for a machine that joins.
     #[arg(skip)]
     pub(crate) given: super::given::Given,
-    /// How people log in.
-    #[command(flatten)]
-    pub(crate) sign_on: super::sign_on::SignOnSettings,
     /// Numbers that few clusters need to change.
     #[command(flatten)]
     pub(crate) tuning: Tuning,
@@ -209,24 +179,9 @@ pub(crate) struct Tuning {
     /// Maximum unread and partly received data of all clients; above it, the clients with the most are disconnected
     #[arg(long, value_name = "BYTES", default_value_t = BUFFER_BYTES_MAX, value_parser = bytes::<usize>(4096))]
     pub buffer_bytes_max: usize,
-    /// Maximum number of rooms
-    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_max, value_parser = number::<usize>(1))]
-    pub rooms_max: usize,
-    /// Maximum number of rooms that a user may join, and that a user or address may create on this server
-    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_per_user, value_parser = number::<usize>(1))]
-    pub rooms_per_user: usize,
-    /// Maximum share of the server's time for the requests of one user or guest; above it, they wait
-    #[arg(long, value_name = "PERCENT", default_value_t = usual().request_share, value_parser = percent(1))]
-    pub request_share: u32,
-    /// Maximum data per day from one user or address to this server; a message counts as its text plus 256 bytes
-    #[arg(long, value_name = "BYTES", default_value_t = usual().bytes_per_day, value_parser = bytes::<u64>(1))]
-    pub bytes_per_day: u64,
     /// Maximum memory for stored messages; above it, new ones are refused [default: half of the machine's or container's memory]
     #[arg(long, value_name = "BYTES", value_parser = bytes::<u64>(1 << 20))]
     pub history_memory_max: Option<u64>,
-    /// Maximum number of accounts
-    #[arg(long, value_name = "COUNT", default_value_t = usual().accounts_max, value_parser = number::<usize>(0))]
-    pub accounts_max: usize,
     /// Size at which a new log file begins
     #[arg(long, value_name = "BYTES", default_value = "67108864", value_parser = bytes::<u64>(4096))]
     pub segment_bytes: u64,
@@ -236,15 +191,6 @@ pub(crate) struct Tuning {
     /// Size of the latest log records kept in memory, for new members and lagging servers (design ring)
     #[arg(long, value_name = "BYTES", default_value_t = TAIL_BYTES, value_parser = bytes::<usize>(0))]
     pub log_tail_bytes: usize,
-    /// History to keep: a size (1GiB), an age (30d) or everything; the design ring always keeps everything
-    #[arg(long, value_name = "HOW_MUCH", default_value = "everything", value_parser = retain)]
-    pub retain: Retain,
-    /// Rooms with a retention of their own, such as lobby=7d or legal=forever (designs sequencer and raft)
-    #[arg(long, value_name = "ROOM=AGE,…", value_delimiter = ',', value_parser = room_age)]
-    pub retain_room: Vec<RoomAge>,
-    /// Maximum time for which deleted texts stay on the disk (designs sequencer and raft) [default: 7d]
-    #[arg(long, value_name = "AGE", value_parser = parse_age)]
-    pub erase_within: Option<Duration>,
     /// Approximate maximum size of the trace; FILE.old has the older part [default: no limit]
     #[arg(long, value_name = "BYTES", value_parser = bytes::<u64>(0))]
     pub trace_bytes_max: Option<u64>,
@@ -254,41 +200,17 @@ pub(crate) struct Tuning {
     pub log: Option<LevelFilter>,
 }
 
-fn usual() -> ClientLimits {
-    ClientLimits::default()
-}
-
 /// Accepts one of `names`.
-pub(crate) fn one_of<T, const N: usize>(
-    names: [&'static str; N],
-) -> impl TypedValueParser<Value = T>
+fn one_of<T, const N: usize>(names: [&'static str; N]) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err: std::error::Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
 {
     Keyword(PossibleValuesParser::new(names).try_map(|name| name.parse::<T>()))
 }
 
-/// Parses an item of `--retain-room`.
-fn room_age(text: &str) -> Result<RoomAge, String> {
-    if trim(text).is_empty() { Ok(empty_item()) } else { text.parse() }
-}
-
-/// What a trailing comma in `--retain-room` makes. No typed item has the age zero.
-pub(super) fn empty_item() -> RoomAge {
-    RoomAge { room_id: Name::resembling(""), age: Duration::ZERO }
-}
-
-pub(crate) fn guests(text: &str) -> Result<String, String> {
-    yes_or_no(text).map(|yes| if yes { "yes" } else { "no" }.into())
-}
-
-fn retain(text: &str) -> Result<Retain, String> {
-    text.parse().map_err(|problem| format!("{text:?} {problem}"))
-}
-
 #[cfg(test)]
 mod tests {
-    use super::contact;
+    use crate::domain::input::address::contact;
 
     #[test]
     fn a_contact_is_an_address_for_mail_or_https() {

@@ -1,16 +1,13 @@
-//! The settings for passwords and the identity provider.
+//! The settings for the identity provider.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::settings::one_of;
 use super::{listed, usage};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::login::Passwords;
 use crate::domain::input::trim;
 use crate::domain::provider::{ProviderSettings, is_safe_url, rejoin_groups};
 use crate::error::StartError;
-use crate::server::Design;
 use crate::server::settings::parse_age;
 use crate::system::text::read_text;
 
@@ -18,12 +15,8 @@ const SECRET_BYTES_MAX: u64 = 4096;
 
 /// How people log in.
 #[derive(clap::Args, Clone, Debug)]
-#[command(next_help_heading = "Logins")]
+#[command(next_help_heading = "Single sign-on")]
 pub(crate) struct SignOnSettings {
-    /// Whether passwords log in: yes, no, or with-code, which requires a second factor of everybody
-    #[arg(long, value_name = "HOW", default_value = "yes", hide_possible_values = true)]
-    #[arg(value_parser = one_of::<Passwords, 3>(["yes", "no", "with-code"]))]
-    pub(crate) passwords: Passwords,
     /// Issuer URL of the identity provider for single sign-on (SSO), exactly as in its tokens
     #[arg(long, value_name = "URL")]
     oidc_issuer: Option<String>,
@@ -68,13 +61,10 @@ fn given(text: Option<impl AsRef<str>>) -> Option<String> {
 }
 
 impl SignOnSettings {
-    /// Checks them together, for a server of `design`, and reads the secret.
-    pub(crate) fn provider(&self, design: Design) -> Result<Option<ProviderSettings>, StartError> {
+    /// Checks them together, and reads the secret.
+    pub(crate) fn provider(&self) -> Result<Option<ProviderSettings>, StartError> {
         let (issuer, client_id) =
             (given(self.oidc_issuer.as_ref()), given(self.oidc_client_id.as_ref()));
-        if !design.has_one_order() && (issuer.is_some() || self.passwords != Passwords::Yes) {
-            return usage("--oidc-issuer and --passwords need accounts: use --design raft".into());
-        }
         // The name of a group may have spaces.
         let groups = rejoin_groups(self.oidc_groups.iter().filter_map(|it| given(Some(it))));
         let (domains, audience) = (listed(&self.oidc_domains), given(self.oidc_audience.as_ref()));

@@ -99,7 +99,7 @@ pub(crate) struct StoreSettings {
     /// With --files-at: size of the files that stay on this disk, or all
     #[arg(long, value_name = "BYTES", default_value = "1GiB", value_parser = cache, help_heading = HEADING)]
     file_cache: u64,
-    /// Back up to this folder or bucket (designs sequencer and raft)
+    /// Back up to this folder or bucket, or with none not at all [default: the folder in --local-backups]
     #[arg(long, value_name = "PLACE", value_parser = Place::parse, help_heading = HEADING)]
     pub(crate) backup_to: Option<Place>,
     /// Time between two backups
@@ -115,8 +115,8 @@ fn cache(text: &str) -> Result<u64, String> {
 }
 
 impl StoreSettings {
-    pub(super) fn are_used(&self) -> bool {
-        self.bucket.files_at.is_some() || self.backup_to.is_some()
+    pub(crate) fn with_bucket(self, bucket: BucketSettings) -> Self {
+        Self { bucket, ..self }
     }
 
     /// Reads the credentials. Sends nothing: a server must start while the store is down.
@@ -138,6 +138,10 @@ impl StoreSettings {
 impl BucketSettings {
     pub(crate) fn has_endpoint(&self) -> bool {
         self.s3_endpoint.is_some()
+    }
+
+    pub(crate) fn without_files(self) -> Self {
+        Self { files_at: None, ..self }
     }
 
     /// Takes the store of `other`, and keeps `--files-at`.

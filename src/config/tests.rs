@@ -7,6 +7,7 @@ use crate::cli::args::{Command, definition};
 use crate::domain::NodeId;
 use crate::server::Design;
 use crate::server::election::ElectionKind;
+use crate::server::settings::Retain;
 
 mod as_typed;
 
@@ -75,7 +76,7 @@ fn flags_win_over_the_file_and_the_file_over_defaults() {
 
 #[test]
 fn what_is_retained_is_everything_a_size_or_an_age() {
-    let retain = |words: &str| said(words).unwrap().tuning.retain;
+    let retain = |words: &str| said(words).unwrap().chat.rules().retain;
     assert_eq!(retain("--id n1"), Retain::Everything);
     assert_eq!(retain("--id n1 --design sequencer --retain 1GiB"), Retain::Bytes(1 << 30));
     assert_eq!(
@@ -89,7 +90,7 @@ fn what_is_retained_is_everything_a_size_or_an_age() {
     let (_dir, path) = file(r#"{"design": "sequencer", "retain": "2d", "segment_bytes": 8192}"#);
     let config = said(&format!("--id n1 --config {}", path.display())).unwrap();
     let two_days = Duration::from_secs(2 * 86_400);
-    assert_eq!(config.tuning.retain, Retain::Age(two_days));
+    assert_eq!(config.chat.rules().retain, Retain::Age(two_days));
     assert_eq!(config.tuning.segment_bytes, 8192);
 }
 
@@ -137,8 +138,8 @@ fn what_cannot_be_is_refused_with_the_flag_and_a_remedy() {
         ("--id n1 --client-queue-bytes 5000", "--frame-bytes-max"),
         ("--id n1 --segment-bytes 100", "100 is not in 4096..="),
         ("--id n1 --bytes-per-day 9007199254740993", "is not in 1..=9007199254740992"),
-        ("--id n1 --retain much", "\"much\" is neither a size such as 1GiB"),
-        ("--id n1 --retain 0d", "\"0d\" keeps nothing"),
+        ("--id n1 --retain much", "\"much\": is neither a size such as 1GiB"),
+        ("--id n1 --retain 0d", "\"0d\": keeps nothing"),
         ("--id n1 --retain 1d", "the design ring keeps all messages"),
         ("--id n1 --guests no", "the design ring has no accounts"),
         ("--id n1 --bootstrap-expect 0", "0 is not in 1..="),

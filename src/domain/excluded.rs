@@ -21,10 +21,6 @@ pub(crate) struct Excluded {
 }
 
 impl Excluded {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.networks.is_empty() && self.domains.is_empty()
-    }
-
     #[cfg(any(test, feature = "previews"))]
     pub(crate) fn has_address(&self, address: IpAddr) -> bool {
         self.networks.iter().any(|network| network.contains(&address))

@@ -77,7 +77,7 @@ impl Report {
     pub(super) fn note_age(&mut self, ages: &Ages, room: &str, age_ms: u64) {
         let is_above = |limit_ms: &u64| age_ms > *limit_ms;
         let what = if ages.of_rooms.get(room).is_some_and(is_above) {
-            "messages that `retain-room` deletes at once, because it goes by their original time"
+            "messages that `retain-room` deletes when this import has reached that age"
         } else if !ages.of_rooms.contains_key(room) && ages.of_chat.as_ref().is_some_and(is_above) {
             "messages that `retain` deletes when this import has reached that age"
         } else {

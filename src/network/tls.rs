@@ -291,11 +291,22 @@ fn public_roots() -> io::Result<RootCertStore> {
     Ok(roots)
 }
 
+/// A server answers, but does not have this cluster's key.
+#[derive(Debug, thiserror::Error)]
+#[error("its certificate is from another cluster: the key or the fingerprint differs")]
+pub(crate) struct OtherCluster;
+
+impl OtherCluster {
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(<dyn std::error::Error + Send + Sync>::is::<Self>)
+    }
+}
+
 /// The error of a TLS connection, with the likely reason.
 fn tls_error(error: rustls::Error) -> io::Error {
     let reason = match &error {
         rustls::Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure) => {
-            "its certificate is from another cluster: the key or the fingerprint differs".into()
+            return io::Error::new(ErrorKind::InvalidData, OtherCluster);
         }
         rustls::Error::InvalidMessage(_) => {
             format!("it does not use TLS here; does it have a key? ({error})")

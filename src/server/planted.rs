@@ -191,6 +191,10 @@ pub(crate) enum ChatFault {
     EmptyParcel,
     /// A mirror grants a right before it has the room's earlier rows.
     EarlyGrant,
+    /// A site applies its own retention to the rooms of other homes.
+    MirrorRetains,
+    /// The age of an imported message counts from its original time.
+    ImportIsOld,
     /// Any session may add a way into an account, without a password or a recent login.
     SessionIsProof,
     // Each of these takes the check of rights out of one way to read.

@@ -1,39 +1,33 @@
-//! Copies a data folder while its server runs.
+//! Copies and verifies a data folder while its server runs. A [generation](super::objects::generations) is such a copy, encrypted.
 //!
 //! ```text
 //!   data/n1        node.json   log/ 00000007.jsonl  00000008.jsonl ⟵ the server appends   00000420.snapshot
-//!   backup/n1      node.json   log/ 00000007.jsonl  00000008.jso                          00000420.snapshot
-//!                                   └ same length: not copied again
+//!   the copy       node.json   log/ 00000007.jsonl  00000008.jso                          00000420.snapshot
 //! ```
 //!
 //! No file of a log is changed, except that the last segment grows. So a copy of the first part of each file is the state
 //! after some record. A copy is inconsistent only if the server removed files while others were copied. Then the copying
-//! starts again, and skips the files that are there already. So a second backup to the same folder is quick, too.
+//! starts again, and skips the files that are there already.
 //!
-//! Somebody may change the data folder at any moment. So the copy is made in `log.new`, with hard links to the files that the earlier
-//! backup has already. It replaces that backup only after it is [verified](verify).
-//!
-//! Of `history/` it copies blocks, not the file: those that the copied snapshots name, and that the backup lacks. They are added beside
-//! those of the earlier backup, which are removed only after that is replaced.
-//!
-//! The same holds for `files/`. A file leaves the backup when the server has erased it: it lacks the file, and so does its state.
+//! Somebody may change the data folder at any moment, so the copy is [verified](verify), and not the original. Of `history/` it copies
+//! blocks, not the file: those that the copied snapshots name.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use super::data_folder::{copy_identity, sealed_identity};
+use super::data_folder::{not_writable, sealed_identity};
 use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
-use super::uploads::Uploads;
 use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
 use crate::domain::content::{FileHash, MembersContent};
 use crate::domain::{ClusterId, ClusterName, Index, Key, Kind, Message, NodeId};
 use crate::error::StartError;
+
+pub(crate) mod plain;
 
 /// How often the copying or the verifying starts again at most. A server removes files after thousands of entries.
 const TRIES: usize = 100;
@@ -87,91 +81,36 @@ impl Reader for () {
     fn record(&mut self, _: Message) {}
 }
 
-/// Copies the data folder `from` to `to`, which may hold an earlier backup of it, and verifies the copy. Works for a stopped
-/// server, too. `key` is that of its cluster. Refuses a folder that a server uses or has used: its log may have gone on without `from`.
-/// An earlier backup is not changed if `from` is damaged, or does not continue it. If both folders lack a file that `R` needs, all else is
-/// copied, and the error names it.
-pub fn back_up<R: Reader>(
+/// Copies the data folder `from`, without its shared files, to the new or empty folder `to`, and verifies the copy with the reader `R`.
+/// Works for a stopped server, too. `key` is that of its cluster. After an error, `to` is no data folder.
+pub fn copy_folder<R: Reader>(
     from: &Path,
     to: &Path,
     key: Option<&Key>,
-) -> Result<Verified, StartError> {
-    copy_folder::<R>(from, to, key, true).map(|(verified, _)| verified)
-}
-
-/// [`back_up`], with or without the shared files. Also returns the reader of the copy.
-pub(crate) fn copy_folder<R: Reader>(
-    from: &Path,
-    to: &Path,
-    key: Option<&Key>,
-    with_files: bool,
 ) -> Result<(Verified, R), StartError> {
-    let (_locks, identity, seal) = copy_identity(from, to, key)?;
-    check_log::<(), ()>(from, key, |read, _| read.map(drop))?;
-    let log = from.join("log");
-    let [kept, new, old] = ["log", "log.new", "log.old"].map(|name| to.join(name));
-    let prepare = || {
-        // A crash came between the two renames below.
-        if !kept.try_exists()? && old.try_exists()? {
-            fs::rename(&old, &kept)?;
-        }
-        for left in [&new, &old] {
-            files::if_present(fs::remove_dir_all(left))?;
-        }
-        segment::create_folder(&kept)?;
-        segment::create_folder(&new)?;
-        files::inherit(&files::options().read(true).open(&new)?, &kept)?;
-        cut_unfinished_line(&kept)
-    };
-    prepare().map_err(|error| unusable(&kept, "prepare", error))?;
-    let copy = || {
+    let (identity, seal) = sealed_identity(from, key)?;
+    let [log, new] = [from, to].map(|folder| folder.join("log"));
+    if files::if_present(files::looks_empty(to)).map_err(|error| not_writable(to, error))?
+        == Some(false)
+    {
+        let problem = "is not empty; move it away, or choose another folder".into();
+        return Err(StartError::Data { path: to.into(), problem, source: None });
+    }
+    let created = segment::create_folder(to).and_then(|()| segment::create_folder(&new));
+    created.map_err(|error| not_writable(to, error))?;
+    repeat_if_changed(&log, || {
         let forgets = identity.design != "ring";
-        let copied = (0..TRIES).find_map(|_| copy_all(&log, forgets, &kept, &new).transpose());
+        let copied = (0..TRIES).find_map(|_| copy_all(&log, forgets, &new).transpose());
         let copied = copied.unwrap_or_else(|| Err(io::Error::other("its files change too fast")));
         copied.map_err(|error| unusable(&log, "copy", error))?;
-        let remedy = "delete this backup and make a new one";
-        let [mut blocks, mut unused] =
-            [from, to].map(|it| NamedBlocks::new(it, identity.is_backup));
-        // If the data folder has the same fault, the earlier backup is not to blame.
-        let (verified, reader) = verify_log::<R>(&new, (&identity, &seal), &mut blocks, remedy)
+        let mut blocks = NamedBlocks::new(from, identity.is_backup);
+        // If the data folder has the same fault, the error names that folder.
+        let read = verify_log::<R>(&new, (&identity, &seal), &mut blocks, "repeat the command")
             .map_err(|error| verify::<R>(from, key).err().unwrap_or(error))?;
-        // Names and lengths of files prove nothing: anybody can make empty ones.
-        let earlier = verify_log::<()>(&kept, (&identity, &seal), &mut unused, "");
-        if let Err(unreadable @ StartError::Data { source: Some(_), .. }) = earlier {
-            return Err(unreadable);
-        }
-        if earlier.is_ok_and(|(earlier, ())| earlier.reach > verified.reach)
-            || has_more(&kept, &new).map_err(|error| unusable(&kept, "read", error))?
-        {
-            let problem = "has more than the data folder, so the data folder was truncated or is an old copy; keep it, and choose another folder for this backup".into();
-            return Err(StartError::Data { path: to.into(), problem, source: None });
-        }
         blocks.copy_to(to)?;
-        // The first block raises the data format.
         Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
-        Ok((verified, blocks, reader))
-    };
-    let discard = |_: &StartError| _ = fs::remove_dir_all(&new);
-    let (verified, blocks, reader) = repeat_if_changed(&log, copy).inspect_err(discard)?;
-    let [source, files] = [from, to].map(Uploads::in_folder);
-    let sound = source.copy_to(&files, |_| with_files).inspect_err(discard)?;
-    let replace = || {
-        fs::rename(&kept, &old)?;
-        fs::rename(&new, &kept)?;
-        segment::sync_folder(to)?;
-        fs::remove_dir_all(&old)
-    };
-    replace().map_err(|error| unusable(&kept, "replace", error))?;
-    blocks.remove_others(to)?;
-    if with_files {
-        let remedy = "all else was copied; back up again when the server has fetched it, or delete its message";
-        let needed = reader.files();
-        files.prune(&source, &needed)?;
-        let is_cache = source.is_cache();
-        files.set_cache(is_cache).map_err(|error| unusable(to, "write", error))?;
-        source.require(&needed, |id| Ok(is_cache || sound.contains(&id)), remedy)?;
-    }
-    Ok((verified, reader))
+        Ok(read)
+    })
 }
 
 /// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Also reads
@@ -216,6 +155,11 @@ pub(crate) fn read_without_blocks<R: Reader>(
     check_log(folder, key, |read, _| Ok(read?.1))
 }
 
+/// The design of the cluster of the data folder `folder`.
+pub(crate) fn design_of(folder: &Path, key: Option<&Key>) -> Result<String, StartError> {
+    sealed_identity(folder, key).map(|(identity, _)| identity.design)
+}
+
 /// Whether a server with a key has written the data folder `folder`.
 pub(crate) fn needs_key(folder: &Path) -> bool {
     Identity::read(folder).is_ok_and(|identity| identity.is_some_and(|found| found.is_sealed()))
@@ -255,38 +199,16 @@ fn repeat_if_changed<T>(
     }
 }
 
-/// Removes an unfinished last line from `copy`. If the server had crashed there, it has written other lines in its place since.
-fn cut_unfinished_line(copy: &Path) -> io::Result<()> {
-    let Some(last) = segment::list(copy)?.pop() else { return Ok(()) };
-    let path = copy.join(segment::file_name(last));
-    files::change(&path)?.set_len(segment::read(&path)?.len() as u64)
-}
-
-/// Whether `kept` has a later segment than `log`, or one whose last line is not at the same offset in `log`.
-fn has_more(kept: &Path, log: &Path) -> io::Result<bool> {
-    let (numbers, in_log) = (segment::list(kept)?, segment::list(log)?);
-    for name in numbers.iter().filter(|it| in_log.contains(it)).map(|it| segment::file_name(*it)) {
-        let lines = segment::read(&kept.join(&name))?;
-        let last = lines.split_inclusive(|byte| *byte == b'\n').next_back().unwrap_or_default();
-        let (mut found, offset) = (vec![0; last.len()], (lines.len() - last.len()) as u64);
-        if files::read(&log.join(name))?.read_exact_at(&mut found, offset).is_err() || found != last
-        {
-            return Ok(true);
-        }
-    }
-    Ok(numbers.last() > in_log.last())
-}
-
-/// Copies the files of a log to `new`, and removes those from it that the log no longer has. `kept` is the earlier backup. `None` if
+/// Copies the files of a log to `new`, and removes those from it that the log no longer has. `None` if
 /// the server removed some of the files before the end.
-fn copy_all(log: &Path, forgets: bool, kept: &Path, new: &Path) -> io::Result<Option<()>> {
+fn copy_all(log: &Path, forgets: bool, new: &Path) -> io::Result<Option<()>> {
     let first = recovery::first(log, forgets)?;
     let mut names = segment::names(log)?;
     for unused in segment::list_before(log, first)? {
         names.remove(&unused);
     }
     for name in &names {
-        match copy_file(&log.join(name), &kept.join(name), &new.join(name)) {
+        match copy_file(&log.join(name), &new.join(name)) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             result => result?,
         }
@@ -299,19 +221,18 @@ fn copy_all(log: &Path, forgets: bool, kept: &Path, new: &Path) -> io::Result<Op
     Ok(is_whole.then_some(()))
 }
 
-/// Copies `from`, which only grows, to `to`. Links to the file `kept` instead if that has the same length.
-fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
+/// Copies `from`, which only grows, to `to`, unless that has the same length.
+fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     // Only the name of any other file counts, so nothing has checked its contents.
     if from.extension().is_none_or(|kind| kind != "jsonl" && kind != "snapshot") {
-        return files::create_successor(to, kept).map(drop);
+        return files::create_anew(to).map(drop);
     }
     let mut from = files::read(from)?;
     let bytes = from.metadata()?.len();
-    let is_whole = |path| fs::symlink_metadata(path).is_ok_and(|found| found.len() == bytes);
-    if is_whole(to) || is_whole(kept) && fs::hard_link(kept, to).is_ok() {
+    if fs::symlink_metadata(to).is_ok_and(|found| found.len() == bytes) {
         return Ok(());
     }
-    let mut to = files::create_successor(to, kept)?;
+    let mut to = files::create_anew(to)?;
     io::copy(&mut from, &mut to)?;
     to.sync_data()
 }

@@ -9,6 +9,7 @@
 //!     files/      the files that users share
 //!     no-guests/  one empty file for each other server that refuses guests
 //!     log.incomplete-3/    an inconsistent log that the third start set aside
+//!     discarded-1/         a log that contradicted the chat's
 //! ```
 //!
 //! The number of starts and a random part form the [`Incarnation`] of this start. The number is synced before it is
@@ -358,44 +359,6 @@ pub(super) fn sealed_identity(
         );
     }
     Ok((identity, seal))
-}
-
-/// Makes `to` a copy of the data folder `from`, without its log. Refuses a folder that a server has used, and a backup of another
-/// one. No server can open `to` while the returned files are open.
-pub(super) fn copy_identity(
-    from: &Path,
-    to: &Path,
-    key: Option<&Key>,
-) -> Result<([File; 2], Identity, Seal), StartError> {
-    let refuse = |path: &Path, problem: &str| {
-        Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
-    };
-    let (identity, seal) = sealed_identity(from, key)?;
-    segment::create_folder(to).map_err(|error| not_writable(to, error))?;
-    let locks = lock(to)?;
-    match Identity::read(to)? {
-        Some(known) if !known.is_of(&seal) => {
-            return refuse(
-                to,
-                "was written with another key; choose another folder for this backup",
-            );
-        }
-        Some(known) if !known.is_backup => {
-            return refuse(
-                to,
-                "is the data folder of a server; choose another one for this backup",
-            );
-        }
-        Some(known) if known.disk_id != identity.disk_id || known.log_id != identity.log_id => {
-            return refuse(
-                to,
-                "is a copy of another data folder, or from before a repair or a change of the key; choose another one for this backup",
-            );
-        }
-        _ => {}
-    }
-    Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
-    Ok((locks, identity, seal))
 }
 
 pub(super) fn not_writable(path: &Path, source: io::Error) -> StartError {

@@ -31,8 +31,10 @@ pub(crate) mod packed_bytes;
 pub mod snapshot;
 pub(crate) mod uploads;
 
+pub(crate) mod discarded;
 pub(crate) mod file_log;
 mod log_queue;
+pub(crate) mod reserve;
 
 pub(crate) mod log_reader;
 
@@ -58,7 +60,7 @@ mod tests;
 
 pub(crate) use backup::Verified;
 pub(crate) use backup::check_file_names;
-pub use backup::{Reader, back_up, verify};
+pub use backup::{Reader, copy_folder, verify};
 pub use data_folder::DataFolder;
 pub use file_log::{FileLog, LogOptions};
 pub(crate) use key_change::{OldKey, change_key};

@@ -30,6 +30,11 @@ pub(crate) trait Objects: Debug + Display + Send + Sync {
     /// Stores the next `size` bytes of `source` durably, whole or not at all.
     fn put(&self, name: &str, size: u64, source: &mut dyn Read) -> io::Result<()>;
 
+    /// Stores a short object, unless one has that name. Where that cannot be done in one step, it may replace the object.
+    fn put_new(&self, name: &str, mut bytes: &[u8]) -> io::Result<()> {
+        self.put(name, bytes.len() as u64, &mut bytes)
+    }
+
     /// The size of an object in bytes, if it exists. Answers or fails within seconds.
     fn size(&self, name: &str) -> io::Result<Option<u64>>;
 

@@ -140,7 +140,13 @@ class Restore(unittest.TestCase):
                 bot = Bot(cluster, "ci")
                 saved = bot.post(server, "lobby", "saved")
                 bot.ask(server, "PUT", "rooms/lobby/membership")
-                cluster.run("backup", data, backup)
+                if is_recovered:
+                    cluster.run("backup", data, backup)
+                else:
+                    server.kill()
+                    shutil.copytree(data, backup)
+                    server.start()
+                    cluster.wait()
                 for text in ["lost"] * 8 + ["end"]:
                     bot.post(server, "lobby", text)
                 last = up_to("end", bot.follow(server, "lobby", "0"))[-1][2]

@@ -124,13 +124,14 @@ class Disks(unittest.TestCase):
         def attempt(at):
             with self.copy() as (server, data):
                 backup, notes = shutil.copytree(earlier, server.folder / "n1-backup"), server.folder / "notes"
-                kept = contents(data) | contents(backup)
-                subprocess.run([PROGRAM, "backup", data, backup], env=self.failing(data, notes, at, 1), capture_output=True, check=False)
-                now = contents(server.folder)
-                self.assertEqual([path for path in kept if now.get(path) != kept[path]], [], notes.read_text())
+                kept = contents(data)
+                done = subprocess.run([PROGRAM, "backup", data, backup], env=self.failing(data, notes, at, 1), capture_output=True, text=True, check=False)
+                self.assertEqual(contents(data), kept, notes.read_text())
+                self.assertNotRegex(done.stderr, "damaged|--repair", notes.read_text())
+                self.assertIn("intact: 1", self.cluster.run("verify", backup).stdout, notes.read_text())
                 return notes.read_text()
 
-        self.assertIn("read -backup/history/blocks.sqlite", self.in_turn(attempt))
+        self.assertRegex(self.in_turn(attempt), "(?s)read /history/blocks.sqlite.*read -backup/backups/")
 
     def test_a_lasting_error_is_reported_and_the_server_recovers_when_it_ends(self):
         for part, warning in [("history/blocks.sqlite", "cannot use the store"), ("search/", "is opened again"), ("files/", "cannot read")]:
@@ -195,5 +196,7 @@ class Disks(unittest.TestCase):
             self.cluster.run("backup", data, backup)
             self.cluster.run("restore", backup, restored)
             self.cluster.run("key", "seal", data, "--key-file", key)
+            # The second backup has replaced the first one.
+            modes = {path: mode for path, mode in modes.items() if backup not in path.parents or path.exists()}
             self.assertEqual({path: path.stat().st_mode & 0o777 for path in modes}, modes)
             self.assertEqual([path for path in server.folder.glob("*/**/*") if (path.stat().st_uid, path.stat().st_gid) != owner], [])

@@ -91,11 +91,11 @@ class Fetching(PreviewCase):
 
     def test_an_operator_excludes_a_host_or_a_network(self):
         finn, by_name = self.person("finn"), self.site.url.replace("127.0.0.1", "localhost")
-        self.addCleanup(self.team.operate, "settings", "set", "previews-except=none")
+        self.addCleanup(self.team.operate, "settings", "set", "previews-except=none", "--yes")
         self.team.operate("settings", "set", "previews-except=corp.example,localhost")
         self.assertEqual([self.title(finn, "/article"), self.title(finn, f"/to/{by_name}/article")], [TITLE, None])
         self.assertEqual(fetch(finn, f"{self.site.url}/with/{by_name}/picture")[1], b"")
-        self.team.operate("settings", "set", "previews-except=127.0.0.0/24")
+        self.team.operate("settings", "set", "previews-except=127.0.0.0/24,localhost:remove", "--yes")
         self.site.requests.clear()
         self.assertEqual((self.title(finn, "/article"), fetch(finn, f"{by_name}/article"), self.site.requests), (None, (None, b""), []))
 

@@ -22,6 +22,10 @@ def damage(path: Path) -> None:
         file.write(b"damage")
 
 
+def files_in(backup: Path) -> set[Path]:
+    return set(backup.glob("backups/*/files/*"))
+
+
 class FilesCase(unittest.TestCase):
     def team(self, count: int, *flags: str) -> tuple[Team, Sharer]:
         """Servers, and the admin alice at the first one."""
@@ -164,7 +168,7 @@ class Faults(FilesCase):
         self.assertEqual(team.http(server, "PUT", upload, b"x").status, 204)
         backup = team.folder / "backup"
         self.command(team, "backup", team.folder / "n1", backup)
-        self.assertEqual(len(list(backup.glob("files/*"))), 3)
+        self.assertEqual(len(files_in(backup)), 3)
         old, path = team.share(alice, PICTURE, room="brief"), alice.path(deleted)
         alice.ask("CANCEL_UPLOAD", content={"file": cancelled})
         alice.delete(deleted)
@@ -182,7 +186,8 @@ class Faults(FilesCase):
         until("the old one is erased", lambda: list(team.folder.glob("n1/files/*")) == team.copies(kept))
         self.assertEqual(team.copies(old), [])
         self.command(team, "backup", team.folder / "n1", backup)
-        self.assertEqual([it.name for it in backup.glob("files/*")], [it.name for it in team.copies(kept)])
+        self.assertEqual(len(files_in(backup)), 1)
+        self.assertIn("intact: 1", self.command(team, "verify", backup))
 
 
 class Commands(FilesCase):
@@ -191,7 +196,7 @@ class Commands(FilesCase):
         server, data, backup = team.servers[0], team.folder / "n1", team.folder / "backup"
         first = team.share(alice, PICTURE)
         self.command(team, "backup", data, backup)
-        [saved] = backup.glob("files/*")
+        [saved] = files_in(backup)
         moment, inode = int(time.time()) + 1, saved.stat().st_ino
         until("that second has passed", lambda: time.time() > moment + 0.1)
         alice.delete(first)
@@ -199,7 +204,7 @@ class Commands(FilesCase):
         self.command(team, "backup", data, backup)
         self.assertEqual(saved.stat().st_ino, inode)
 
-        [own], [saved] = team.copies(second), backup.glob(f"files/{second}-*")
+        [own], [saved] = team.copies(second), files_in(backup) - {saved}
         damage(saved)
         self.assertRegex(self.command(team, "verify", backup, fails=True), rf"the file {second} of message \d+ in lobby is damaged")
         self.command(team, "backup", data, backup)

@@ -83,6 +83,11 @@ class Machine:
         script = '"$0" server --config "$1/settings.json" >>"$1/server.log" 2>&1 & echo $! >"$1/server.pid"'
         subprocess.run(["sh", "-c", script, PROGRAM, self.folder], env=ENV, check=True)
 
+    def change_key(self, key):
+        """Gives the stopped server this key."""
+        run("key", "seal", self.data, "--key-file", key, "--old-key-file", self.key)
+        shutil.copy(key, self.key)
+
     def is_ready(self):
         return self.operate("status", "--check", "ready", code=None).returncode == 0
 

@@ -80,6 +80,9 @@ class Copies:
         chat.changes = changes
         self.record(chat, chat.members)
 
+    def forget_backups(self, chat_id):
+        self.backups = {path: copy for path, copy in self.backups.items() if copy.chat.id != chat_id}
+
     def keep_folder(self, machine):
         if folder := self.folders.pop(machine, None):
             self.kept[machine].append(Copy(folder.chat, folder.changes, is_given_up=True, knows_successor=True))

@@ -4,7 +4,7 @@
 
 After each command, whatever was lost, displaced or left without backups must have been announced. And if `explain --check` passes, the chat
 must open at its address, survive the failure that it claims to survive, and still make backups if it ever did.
-Between the commands, `outages.py` moves, restarts and loses machines. Odd seeds play the sequences of `recoveries.py` instead.
+Between the commands, `outages.py` moves, restarts and loses machines, and changes their key. Odd seeds play the sequences of `recoveries.py` instead.
 """
 
 import collections
@@ -53,8 +53,9 @@ class Site:
         return json.loads(self.operate("status", "--format", "json").stdout)
 
     def backs_up(self):
+        """The default folder on each machine does not count."""
         rows = self.status()["operation"]["settings"]["rows"]
-        return any(row["name"] == "backup-to" and row["value"] != "none" for row in rows)
+        return any(row["name"] == "backup-to" and row["value"] != "none" and row["source"] != "default" for row in rows)
 
     def generations(self):
         """The chat and the name of each backup, the oldest first."""
@@ -143,8 +144,8 @@ class Operator:
         had_backups = site.backs_up()
         is_done, said = self.command(site, "settings", *words)
         require(site.backs_up() or not had_backups or re.search("ends.* backups", said), "backups end unannounced", said)
-        if is_done and words[0] == "set":
-            site.owes_backups = words[2] != "none"
+        if is_done and (words[0] == "set" or "only to its own machine" in said):
+            site.owes_backups = site.backs_up()
         if is_done and site.backs_up():
             site.operate("backups", "now")
 
@@ -292,7 +293,7 @@ class Operator:
     def damage_backup(self):
         """The operator deletes a file of a backup by mistake, and then puts it back."""
         _, site = self.any_site()
-        for _, name in site.generations()[-1:]:
+        for name in [name for _, name in site.generations() if name >= self.since][-1:]:
             part = next(path for path in sorted(site.place.glob(f"backups/*/data/{name}*/**/*")) if path.is_file())
             part.rename(aside := self.folder / "aside")
             listed = run("backups", "list", site.place, "--key-file", site.machines[0].key, code=None)

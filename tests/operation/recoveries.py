@@ -88,7 +88,7 @@ class Recoveries:
 
     def found(self):
         machine = self.machine()
-        machine.set_up("init", *(["--backup-to", self.place] if self.place else []))
+        machine.set_up("init", "--backup-to", self.place or "none")
         self.key = shutil.copy(machine.key, self.folder)
         self.chat = self.copies.found(self.status(machine)["cluster_id"], machine)
         with self.copies.between_backups():
@@ -185,7 +185,12 @@ class Recoveries:
         self.copies.take_over(chat, chat.parent)
         others = self.status(chat.members[0])["operation"].get("other_chats", [])
         for earlier in sorted(old.id for old in chat.replaced if old.id in others and old is not chat.parent):
-            require(f"backups take-over {earlier}" in chat.members[0].operate("explain").stdout, "explain omits the backups of an earlier chat")
+            advice = chat.members[0].operate("explain").stdout
+            if f"delete backups/{earlier}" in advice:
+                shutil.rmtree(self.place / "backups" / earlier)
+                self.copies.forget_backups(earlier)
+                continue
+            require(f"backups take-over {earlier}" in advice, "explain omits the backups of an earlier chat")
             self.operate(chat.members[0], "backups", "take-over", earlier)
         if self.place:
             until("the restored chat makes a backup", lambda: any(copy.chat is chat for copy in self.copies.list_backups()))

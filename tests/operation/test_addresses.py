@@ -108,7 +108,7 @@ class Addresses(MachineCase):
         old.close()
         self.assertIn(f"name {old.data}", new.set_up("init", "--restore", old.folder, "--key-file", old.key, code=1).stderr)
         new.set_up("init", "--restore", old.data, "--key-file", old.key)
-        self.assertIn("makes none now", new.operate("explain", "--check", code=1).stdout)
+        self.assertIn("writes no backups there now", new.operate("explain", "--check", code=1).stdout)
         self.assertIn("nothing to take over", new.operate("backups", "take-over", original[::-1], code=1).stderr)
         new.operate("backups", "take-over", original, "--yes")
         values = settings_of(new)

@@ -124,7 +124,7 @@ class Folder(MachineCase):
         for place, words in [("nas:/chat", "another machine"), ("~/chat", "full path"), (self.spare.data / "old", "in the data folder")]:
             self.assertIn(words, self.spare.set_up("init", "--backup-to", place, code=2).stderr)
         self.assertIn("key", run("backups", "now", "--connect", self.chat.address, code=1).stderr)
-        self.spare.set_up("init")
+        self.spare.set_up("init", "--backup-to", "none")
         self.assertIn("no --backup-to", self.spare.operate("backups", "now", code=1).stderr)
 
     def test_each_format_opens(self):

@@ -87,11 +87,12 @@ class Bucket(MachineCase):
         bot.ask(first, "DELETE", f"rooms/lobby/messages/{files.pop()[0]}")
         until("its object is deleted", lambda: len(self.store.names("move/files/")) == len(files))
         folder, key = self.folder(), ["--key-file", first.key]
-        self.assertIn("only in the bucket", run("backup", first.data, folder / "copy", *key).stderr)
-        self.assertIn("not checked", run("verify", folder / "copy", *key).stdout)
-        run("export", folder / "copy", "bot", "--files-to", folder / "files", "--files-at=s3://chat/move", *self.store.flags, *key)
+        run("backup", first.data, folder / "copy", *key)
+        self.assertIn(f"intact: {len(files)}", run("verify", folder / "copy", *key).stdout)
+        self.assertIn("not checked", run("verify", first.data, *key).stdout)
+        run("export", first.data, "bot", "--files-to", folder / "files", "--files-at=s3://chat/move", *self.store.flags, *key)
         self.assertEqual(len(list((folder / "files").iterdir())), len(files))
-        run("export", folder / "copy", "--all", "--to", folder / "all.zip", "--files-at=s3://chat/move", *self.store.flags, *key)
+        run("export", folder / "copy", "--all", "--to", folder / "all.zip", *key)
         self.assertGreater((folder / "all.zip").stat().st_size, len(files) * 100 * KIB)
         for settings, machine in itertools.product([{"file_cache": "all"}, {"files_at": None}], machines):
             machine.restart(**settings)

@@ -53,7 +53,7 @@ class Jumps(unittest.TestCase):
 
         restart(cluster, 365 * DAY_MS)
         self.assertEqual(texts(cluster), ["first", "second"])
-        self.assertRegex(explanation(cluster), r"The clock of n\d has jumped 365 days ahead.* waits for 24 hours \(old messages: up to 2\)")
+        self.assertRegex(explanation(cluster), r"The clock of n\d has jumped 365 days ahead.* keeps old messages: up to 2")
         checked = cluster.run("explain", "--check", "--connect", cluster.servers[0].address, *cluster.key, check=False)
         self.assertRegex(checked.stdout, r"! The clock of n\d is 365 days ahead of that of this computer.*: up to 2")
         self.assertEqual(checked.returncode, 1)

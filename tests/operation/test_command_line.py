@@ -193,7 +193,7 @@ class CommandLine(MachineCase):
     def test_commands_take_the_key_the_backups_and_the_members_from_the_installation(self):
         (first, second, _), place = self.found(self.machines(3)), self.folder()
         named = ["--dir", first.folder]
-        self.assertIn("no backups", run("explain", "--check", *named).stdout)
+        self.assertIn("does not survive", run("explain", "--check", *named).stdout)
         self.assertIn("has none", run("backups", "list", *named, code=2).stderr)
         run("ROUNDTABLE_CONNECT=127.0.0.1:1", "ROUNDTABLE_KEY_FILE=absent", PROGRAM, "settings", "set", "backup-to", place, *named, program="env")
         generation = second.back_up()
@@ -335,4 +335,4 @@ class CommandLine(MachineCase):
     def test_the_demonstration_passes_on_every_setting(self):
         flags = set(re.findall(r"^ {6}--([\w-]+)", run("server", "--help").stdout, re.MULTILINE))
         passed = {name.lower().replace("_", "-") for name in re.findall(r"ROUNDTABLE_(\w+):", (ROOT / "deploy/compose.yaml").read_text())}
-        self.assertEqual(flags - passed, {"id", "listen", "advertise", "data", "key-file", "recover", "repair"})
+        self.assertEqual(flags - passed, {"id", "listen", "advertise", "data", "local-backups", "key-file", "recover", "repair"})

@@ -26,7 +26,7 @@ class Consequences(MachineCase):
         real.back_up()
         trial.set_up("init", "--restore", place, "--key-file", real.key)
         real_id, trial_id, source = id_of(real), id_of(trial), [place, "--key-file", real.key]
-        self.assertIn("makes none now", trial.operate("explain", "--check", code=1).stdout)
+        self.assertIn("writes no backups there now", trial.operate("explain", "--check", code=1).stdout)
         self.assertIn(f"answers at {real.address}", trial.operate("backups", "take-over", real_id, "--yes", code=1).stderr)
 
         restored_ms = json.loads((trial.data / "original.json").read_text())["restored_ms"]
@@ -37,7 +37,7 @@ class Consequences(MachineCase):
         self.assertNotIn("taken over", run("backups", "list", *source).stdout)
         trial.operate("backups", "take-over", real_id, "--yes")
         trial.back_up()
-        self.assertIn(f"accepted: This chat takes over from the chat {real_id}", trial.operate("audit").stdout)
+        self.assertIn(f"accepted: This chat replaces the chat {real_id}", trial.operate("audit").stdout)
         self.assertIn(trial_id, run("backups", "try", *source).stdout)
 
         real.set_up("init", code=None)  # Fails if the trial, which looks for this machine, is the first to meet it.
@@ -54,13 +54,14 @@ class Consequences(MachineCase):
         chat.back_up()
         for _ in range(2):
             chat.restart(backup_to=None)
-            self.assertIn("makes none now", chat.operate("explain", "--check", code=1).stdout)
-        chat.operate("settings", "set", "backup-to", "none")
-        self.assertNotIn("makes none now", chat.operate("explain").stdout)
+            self.assertIn("writes no backups there now", chat.operate("explain", "--check", code=1).stdout)
+        chat.operate("settings", "set", "backup-to", "none", "--yes")
+        self.assertNotIn("writes no backups there now", chat.operate("explain").stdout)
 
     def test_the_end_of_backups_is_announced_and_reported_until_it_is_chosen(self):
         [chat], place = self.machines(1), self.folder()
         chat.set_up("init")
+        chat.restart(local_backups=None)  # As on a machine that version 0.9 has set up.
         chat.operate("settings", "set", "backup-to", place)
         chat.back_up()
         for manifest in list(place.glob("backups/*/done/*"))[:1]:
@@ -69,9 +70,9 @@ class Consequences(MachineCase):
         next(place.glob("backups/*/done/2020*")).unlink()
         self.assertIn("ends the automatic backups", chat.operate("settings", "unset", "backup-to", code=1).stderr)
         chat.operate("settings", "unset", "backup-to", "--yes")
-        self.assertIn("makes none now", chat.operate("explain", "--check", code=1).stdout)
+        self.assertIn("writes no backups there now", chat.operate("explain", "--check", code=1).stdout)
         chat.operate("settings", "set", "backup-to", "none")
-        self.assertNotIn("makes none now", chat.operate("explain").stdout)
+        self.assertNotIn("writes no backups there now", chat.operate("explain").stdout)
 
         next(path for path in place.glob("backups/*/data/**/*") if path.is_file()).unlink()
         self.assertIn("1 backup cannot be restored", run("backups", "list", place, "--key-file", chat.key, code=1).stderr)

@@ -17,7 +17,7 @@ def needing_action(machine: Machine) -> set[str]:
 class Findings(MachineCase):
     def test_the_metric_has_what_makes_the_check_fail(self) -> None:
         machines = first, second, third = self.machines(3)
-        tokens = tokens_in(first.set_up("init"))
+        tokens = tokens_in(first.set_up("init", "--backup-to", self.folder()))
         second.set_up("join", tokens[0])
         first.operate("explain", "--check", code=1)
         until("both name the risk", lambda: needing_action(first) == needing_action(second) == {"two_voters"})
@@ -25,8 +25,8 @@ class Findings(MachineCase):
         until("nothing needs action", lambda: not any(map(needing_action, machines)))
 
         # This finding follows from the settings, which the metrics do not show.
-        first.operate("settings", "set", "backup-to", self.folder())
-        first.operate("settings", "unset", "backup-to", "--yes")
+        for machine in machines:
+            machine.restart(backup_to=None)
         until("the backups are missed", lambda: needing_action(third) == {"backups_ended"})
         first.operate("explain", "--check", code=1)
 

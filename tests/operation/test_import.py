@@ -212,7 +212,7 @@ class Import(unittest.TestCase):
         exports = [slack(people, posts[:count], [], random.Random(0)) for count in (1, 2, 3)]
         self.assertNotIn("retain", self.take(cluster, "slack", exports[0]))
         done = cluster.operate("settings", "set", "retain", "30d")
-        self.assertIn("retain counts their age from their import", done.stdout + done.stderr)
+        self.assertIn("their age counts from their import", done.stdout + done.stderr)
         self.assertIn("1  messages that `retain` deletes when this import has reached that age", self.take(cluster, "slack", exports[1]))
         cluster.operate("settings", "set", "retain-room", "client=7d", "--yes")
-        self.assertIn("1  messages that `retain-room` deletes at once", self.take(cluster, "slack", exports[2], "--dry-run"))
+        self.assertIn("1  messages that `retain-room` deletes when this import has reached that age", self.take(cluster, "slack", exports[2], "--dry-run"))

@@ -101,7 +101,7 @@ class Settings(MachineCase):
         (only,) = self.found(self.machines(1))
         for word in ("off", " No "):
             for name, value in [("smtp-server", "none"), ("smtp-password-file", "none"), ("chat-url", "none"), ("backup-to", "none"), ("retain", "everything")]:
-                said = only.operate("settings", "set", f"{name}={word}", "--format", "json").stdout
+                said = only.operate("settings", "set", f"{name}={word}", "--yes", "--format", "json").stdout
                 self.assertEqual(json.loads(said)["value"], value, name)
 
     def test_logins_and_the_name_change_without_a_restart(self):
@@ -115,7 +115,7 @@ class Settings(MachineCase):
             cluster.operate("settings", "set", *without_dashes([it for it in mock.flags if it not in ("--guests", "no")]), "passwords=no")
             self.assertRaisesRegex((AssertionError, OSError), "closed|reset|pipe", bob.say, "and now?")
         self.assertEqual([join(server, "bob"), sign_on(server, mock, "ann")["name"]], ["PASSWORDS_OFF", "ann"])
-        cluster.operate("settings", "set", "oidc-groups=others")
+        cluster.operate("settings", "set", "oidc-groups=others,Our staff:remove")
         self.assertIn("reason", sign_on(server, mock, "ann"))
         cluster.operate("settings", "set", "oidc-issuer=none", "passwords=yes")
         self.assertIn("no identity provider", ask(server, "LOGIN", {"kind": "jwt", "jwt": "a.b.c"})["reason"])
@@ -151,7 +151,7 @@ class Settings(MachineCase):
 
         said = new.set_up("init", "--restore", "s3://chat/a", "--key-file", old.key, *store.flags).stdout
         self.assertEqual([shown(new, name) for name in ("rooms-max", "files-at")], [[("77", "chat")], [("none", "default")]])
-        self.assertIn("no --backup-to", new.operate("backups", "now", code=1).stderr)
+        self.assertIn(f'complete in {new.folder / "backups"}', new.operate("backups", "now").stdout)
         old.close()
         self.assertRegex(new.operate(*re.search(r"backups take-over \w+", said)[0].split(), "--yes").stdout, "owns the files .* and the backups")
         new.back_up()
@@ -168,7 +168,7 @@ class Settings(MachineCase):
         old.restart(passwords="with-code", retain="9d")
         old.back_up()
         self.assertIn(f"retain 9d, backup-to {place}.", new.set_up("init", "--restore", place, "--key-file", old.key, "--backup-keep=4").stdout)
-        self.assertEqual([shown(new, name)[0][0] for name in ("passwords", "backup-keep", "retain", "backup-to")], ["with-code", "4", "everything", "none"])
+        self.assertEqual([shown(new, name)[0][0] for name in ("passwords", "backup-keep", "retain", "backup-to")], ["with-code", "4", "everything", str(new.folder / "backups")])
 
     def test_a_shared_place_keeps_the_backups_that_any_machine_would(self):
         place = self.folder()

@@ -68,8 +68,8 @@ class TakeOver(MachineCase):
         for machine in old:
             machine.close()
         tokens = tokens_in(new.set_up("init", "--restore", places[0], "--key-file", old[0].key, "--backup-to", places[0]))
-        self.assertIn(f"This chat is a trial: it was restored from the chat {old_id}", findings_at(new))
-        self.assertIn("the token is from a trial", old[1].set_up("join", tokens[0], code=1).stderr)
+        self.assertIn(f"This chat is a rehearsal: it was restored from the chat {old_id}", findings_at(new))
+        self.assertIn("the token is from a rehearsal", old[1].set_up("join", tokens[0], code=1).stderr)
         new.operate("backups", "take-over", old_id, "--yes")
         for machine in old:
             machine.boot()
@@ -93,12 +93,12 @@ class TakeOver(MachineCase):
         trial.set_up("init", "--restore", place, "--key-file", real[0].key, "--backup-to", place)
         trial.back_up()
         for machine in (trial, real[0]):
-            until("the chats have met", lambda machine=machine: "Stop the trial when you have checked it" in findings_at(machine))
+            until("the chats have met", lambda machine=machine: "Stop the rehearsal when you have checked it" in findings_at(machine))
             self.assertNotIn("Keep ", machine.operate("explain", "--check", code=1).stdout)
         trial_id = id_of(trial)
         trial.close()
         real[2].restart()
-        until("the real chat names the trial's backups", lambda: f"{trial_id}, which is a trial of this chat" in findings_at(real[0]))
+        until("the real chat names the trial's backups", lambda: f"{trial_id}, which is a rehearsal of this chat" in findings_at(real[0]))
 
     def test_a_chat_that_has_lost_a_voter_to_its_successor_stops(self):
         *old, survivor = self.found(self.machines(3))

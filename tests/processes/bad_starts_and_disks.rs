@@ -105,7 +105,7 @@ fn a_wrong_setting_is_named_and_exits_with_2() {
         (vec!["--design", "paxos"], "the design \"paxos\" does not exist"),
         (vec!["--rooms", "#"], "is empty; a name has 1 to 32 of"),
         (vec!["--frame-bytes-max", "17"], "17 is not in 4096..="),
-        (vec!["--retain", "5x"], "\"5x\" is neither a size such as 1GiB"),
+        (vec!["--retain", "5x"], "\"5x\": is neither a size such as 1GiB"),
         (vec!["--no-such-flag"], "--no-such-flag"),
     ] {
         let (code, said) = lone_server(folder.path(), "n1", &args).start_in_vain();

@@ -200,7 +200,8 @@ fn format_0_is_verified_backed_up_restored_and_exported_without_a_change() {
         output_of(&["verify", &data]);
         output_of(&["backup", &data, &backup]);
         if design == "ring" {
-            sample.check("backup", &[]);
+            output_of(&["restore", &backup, &restored]);
+            sample.check("restored", &[]);
         } else {
             let told = output_of(&["restore", &backup, &restored]);
             sample.check("restored", &["--recover", told.trim_end().rsplit(' ').next().unwrap()]);

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use roundtable::cli::render::local;
 use roundtable::domain::{ChainHead, Message};
-use roundtable::storage::record;
+use roundtable::storage::{copy_folder, record};
 
 use crate::raft_mishaps::{FLAGS, wait_voters};
 use crate::support::cluster::{Cluster, Server};
@@ -22,6 +22,14 @@ pub(crate) fn back_up(cluster: &Cluster) -> String {
     let backup = cluster.folder.path().join("backup");
     output_of(&["backup", text(&cluster.servers[0].data), text(&backup)]);
     text(&backup).into()
+}
+
+/// Makes a plain copy of n1, as `roundtable backup` did before version 0.10, and returns its path.
+pub(crate) fn plain_backup(cluster: &Cluster) -> String {
+    let copy = cluster.folder.path().join("plain");
+    let _ = fs::remove_dir_all(&copy);
+    copy_folder::<()>(&cluster.servers[0].data, &copy, None).unwrap();
+    text(&copy).into()
 }
 
 /// Kills all servers and deletes their folders. Then starts a new cluster from `backup`, restored with `options`.
@@ -60,8 +68,7 @@ fn a_backup_of_one_server_restores_the_cluster() {
     // n1 may have applied a message before it has written it.
     let backup = wait_until("the backup has all messages", || {
         let backup = back_up(&cluster);
-        let log = fs::read_to_string(format!("{backup}/log/00000001.jsonl")).unwrap();
-        log.contains("before-19").then_some(backup)
+        output_of(&["backups", "try", &backup]).contains("messages: 20\n").then_some(backup)
     });
     write_some(&cluster, 0, "after", 5);
     restore(&mut cluster, &backup, &[]);
@@ -133,7 +140,7 @@ fn the_hash_chain_reveals_a_changed_text_with_a_valid_checksum_and_a_missing_end
     let head = cluster.servers[1].status().unwrap().storage.unwrap().head.unwrap();
     let (index, head) = (head.index, head.to_string());
     let (backup, lines) = wait_until("n1 has signed the head of n2", || {
-        let backup = back_up(&cluster);
+        let backup = plain_backup(&cluster);
         let signed = output_of(&["verify", &backup]);
         let signed = signed.split("its head ").nth(1)?.split(':').next()?.parse::<u64>().unwrap();
         let lines = fs::read_to_string(format!("{backup}/log/00000001.jsonl")).unwrap();

@@ -14,7 +14,7 @@ use roundtable::storage::history::Database;
 use roundtable::storage::{self, Stored};
 
 use crate::accounts::{done, log_in};
-use crate::restore::{back_up, messages, refusal_of_verify, text};
+use crate::restore::{back_up, messages, plain_backup, refusal_of_verify, text};
 use crate::support::cluster::Cluster;
 use crate::support::disks::room_on;
 use crate::support::wire::RawClient;
@@ -127,7 +127,8 @@ fn a_backup_under_load_is_restored_as_it_was_at_a_time_and_without_an_entry() {
         });
         wait_until("a text has come and gone", || {
             output_of(&["verify", text(&data)]);
-            let backup = PathBuf::from(back_up(&cluster));
+            back_up(&cluster);
+            let backup = PathBuf::from(plain_backup(&cluster));
             let blocks = unpacked(&backup);
             let has_later_texts = blocks.len() > 6 * long(0).len();
             (has_later_texts && !has(&blocks, 100)).then_some(())
@@ -154,7 +155,9 @@ fn a_backup_under_load_is_restored_as_it_was_at_a_time_and_without_an_entry() {
 #[test]
 fn a_deleted_text_leaves_the_backup_and_the_export() {
     let (cluster, mut alice) = with_blocks();
-    let (data, backup) = (&cluster.servers[0].data, PathBuf::from(back_up(&cluster)));
+    // The new backup replaces a plain one.
+    let (data, backup) = (&cluster.servers[0].data, cluster.folder.path().join("backup"));
+    fs::rename(plain_backup(&cluster), &backup).unwrap();
     let exported = |folder| {
         let export = output_of(&["export", text(folder), "alice"]);
         (0..4).filter(|seed| export.contains(&long(*seed))).collect::<Vec<_>>()
@@ -167,7 +170,10 @@ fn a_deleted_text_leaves_the_backup_and_the_export() {
         (!has(&contents(&data.join("history"))?, 2)).then_some(())
     });
     back_up(&cluster);
-    assert!(!has(&contents(&backup).unwrap(), 2) && !has(&unpacked(&backup), 2));
+    assert!(!backup.join("history").exists() && !backup.join("log").exists());
+    assert_eq!(exported(&backup), [0, 1, 3]);
+    back_up(&cluster);
+    assert_eq!(output_of(&["backups", "list", text(&backup)]).matches("complete").count(), 1);
     assert_eq!(exported(&backup), [0, 1, 3]);
 }
 
@@ -177,7 +183,8 @@ fn a_lost_block_is_named_and_never_shortens_a_result() {
     // A deletion in the log, whose replay needs a block.
     delete(&mut keep_the_log(&mut cluster), 3);
     cluster.stop_all();
-    let (data, backup) = (&cluster.servers[0].data, back_up(&cluster));
+    let (data, backup) = (&cluster.servers[0].data, plain_backup(&cluster));
+    let earlier = back_up(&cluster);
     let store = |folder: &Path| folder.join("history/blocks.sqlite");
     let flip = |folder: &Path| {
         let (mut bytes, said) = (fs::read(store(folder)).unwrap(), long(1));
@@ -199,14 +206,13 @@ fn a_lost_block_is_named_and_never_shortens_a_result() {
             let output = run(words, "");
             let told = String::from_utf8_lossy(&output.stderr);
             assert!(
-                told.contains("history: the block ")
-                    && told.contains("back up to this folder again"),
+                told.contains("history: the block ") && told.contains("make a new backup"),
                 "{told}"
             );
             assert!(!output.status.success() && output.stdout.is_empty() && !unused.exists());
         }
         // Also a reader that knows nothing of blocks gets a whole backup.
-        storage::back_up::<()>(data, backup.as_ref(), None).unwrap();
+        plain_backup(&cluster);
         output_of(&["verify", &backup]);
     }
 
@@ -214,9 +220,9 @@ fn a_lost_block_is_named_and_never_shortens_a_result() {
     let before = contents(data);
     assert!(refusal_of_verify(&[text(data)]).contains("its server fetches it from the others"));
     assert!(contents(data) == before);
-    assert!(!run(&["backup", text(data), text(&unused)], "").status.success());
+    assert!(!run(&["backup", text(data), &earlier], "").status.success());
     // The earlier backup has that block, and stays whole.
-    back_up(&cluster);
+    output_of(&["verify", &earlier]);
 
     // The blocks are removed after they were verified.
     let (_, stored) = storage::verify::<Stored>(backup.as_ref(), None).unwrap();

@@ -88,9 +88,9 @@ class Recovery(MachineCase):
         main, lyon = self.machines(2)
         main.set_up("init", "--backup-to", self.folder())
         self.assertIn("makes a backup now", self.link(main, lyon))
-        self.assertRegex(lyon.operate("site", "remove", "main", code=1).stderr, "(?s)main makes backups, and lyon makes none.*--yes")
+        self.assertRegex(lyon.operate("site", "remove", "main", code=1).stderr, "(?s)main makes backups, and lyon makes them only on its own machines.*--yes")
         until("the sites can hand over", lambda: lyon.operate("site", "remove", "main", "--yes", code=None).returncode == 0)
-        self.assertIn("makes none now", lyon.operate("explain", "--check", code=1).stdout)
+        self.assertIn("writes no backups there now", lyon.operate("explain", "--check", code=1).stdout)
         lyon.operate("settings", "set", "backup-to", self.folder())
         self.assertNotIn("backup-to", lyon.operate("explain").stdout)
 
@@ -105,6 +105,8 @@ class Recovery(MachineCase):
             member.ask("INVITE", room_id="board", content={"user": "bob"})
         ann.post(main, "board", "the contract")
         until("lyon has a copy", lambda: bob.ask(lyon, "GET", "rooms/board/messages")[1].get("messages"))
+        # Releases before 0.10 did that.
+        lyon.restart(plant="MirrorRetains")
         lyon.operate("settings", "set", "retain", "1s", "--yes")
         # These messages expire too. In a private room of lyon, main has no copy of them that could be counted.
         bob.ask(lyon, "POST", "rooms", '{"title": "shop", "private": true}', JSON)

@@ -18,8 +18,8 @@ pub(crate) const RETENTION_MS: u64 = 3 * DAY_MS;
 /// Running time is skipped in leaps of this size. Two leaps at once are still no jump.
 pub(super) const LEAP_MS: u64 = 7 * MINUTE_MS;
 
-/// The manual's promises: how long deleting by age and scheduled messages wait after a jump.
-const DELETION_WAIT_MS: u64 = DAY_MS;
+/// The manual's promises: how long the servers doubt a jump, and how long scheduled messages wait after it.
+const DOUBT_MS: u64 = DAY_MS;
 const TIMER_WAIT_MS: u64 = 10 * MINUTE_MS;
 /// A message may stay for a quarter of the default `--erase-within` beyond its retention.
 const DELETION_DELAY_MS: u64 = 7 * DAY_MS / 4;
@@ -154,7 +154,7 @@ impl TrueTime {
             TimeStep::Correct { .. } => {
                 let date_ms = self.now_ms + std::mem::take(&mut self.ahead_ms);
                 let is_accepted =
-                    self.wrong_since_ms.is_some_and(|ms| self.now_ms - ms >= DELETION_WAIT_MS);
+                    self.wrong_since_ms.is_some_and(|ms| self.now_ms - ms >= DOUBT_MS);
                 self.accepted_dates.extend(is_accepted.then_some((date_ms, None)));
                 self.wrong_periods.extend(self.wrong_since_ms.take().map(|ms| ms..self.now_ms));
                 self.jumped_ms = Some(self.now_ms);
@@ -181,6 +181,11 @@ impl TrueTime {
         periods.any(|period| period.end >= since_ms && period.end - period.start >= wait_ms)
     }
 
+    /// Whether the servers may have come to trust a wrong clock, at some time from `since_ms` on. Only retention never does.
+    pub(crate) fn was_misled_since(&self, since_ms: u64) -> bool {
+        self.was_wrong_for(DOUBT_MS, since_ms)
+    }
+
     /// Whether the clocks are right, and `wait_ms` has passed since their last jump.
     fn is_steady_for(&self, wait_ms: u64) -> bool {
         self.wrong_since_ms.is_none()
@@ -195,7 +200,6 @@ impl TrueTime {
     /// The same for anything that began at `since_ms` or later, and that lasts for `age_ms`.
     pub(crate) fn must_last(&self, since_ms: u64, age_ms: u64) -> bool {
         self.now_ms + TOLERANCE_MS < since_ms + age_ms
-            && !self.was_wrong_for(DELETION_WAIT_MS, since_ms)
     }
 
     /// Whether a message that was posted at `posted_ms` or earlier must be gone. Under a wrong clock, its age counts from the correction.
@@ -208,15 +212,12 @@ impl TrueTime {
 
     /// The same in a room that keeps its messages for `age_ms`.
     pub(crate) fn must_delete_after(&self, posted_ms: u64, age_ms: u64) -> bool {
-        self.must_end(posted_ms, age_ms + DELETION_DELAY_MS)
-    }
-
-    /// The same for anything that began at `since_ms` or earlier, and that ends as soon as it has lasted for `age_ms`.
-    pub(crate) fn must_end(&self, since_ms: u64, age_ms: u64) -> bool {
+        let (since_ms, age_ms) = (posted_ms, age_ms + DELETION_DELAY_MS);
         let periods = self.wrong_periods.iter().filter(|period| period.start <= since_ms);
         let passed = self.accepted_dates.iter().filter_map(|(_, passed_ms)| *passed_ms);
         let counted_ms = periods.map(|period| period.end).chain(passed).fold(since_ms, u64::max);
-        self.is_steady_for(DELETION_WAIT_MS) && self.now_ms > counted_ms + age_ms + TOLERANCE_MS
+        // After a jump that no time server has confirmed, only running time counts.
+        self.is_steady_for(age_ms) && self.now_ms > counted_ms + age_ms + TOLERANCE_MS
     }
 
     /// Whether a message that was scheduled at `set_ms` for `due_ms` must still wait.
@@ -226,7 +227,7 @@ impl TrueTime {
 
     /// The span in which the servers' time lies, once they must have noticed each wrong clock. That can take the longer wait.
     pub(crate) fn steady_timers(&self) -> Option<Range<u64>> {
-        let wait_ms = if self.accepted_dates.is_empty() { TIMER_WAIT_MS } else { DELETION_WAIT_MS };
+        let wait_ms = if self.accepted_dates.is_empty() { TIMER_WAIT_MS } else { DOUBT_MS };
         self.is_steady_for(wait_ms)
             .then(|| self.now_ms.saturating_sub(TOLERANCE_MS)..self.now_ms + TOLERANCE_MS)
     }
@@ -242,17 +243,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_clock_that_stays_wrong_for_longer_than_the_wait_excuses_the_servers() {
+    fn a_clock_that_stays_wrong_excuses_an_early_timer_but_no_early_deletion() {
         let mut time = TrueTime::default();
         time.note(TimeStep::Jump(Affected::All, 100_000));
         let demands = |time: &TrueTime| (time.must_hold(0, 2 * DAY_MS), time.must_keep(0));
         assert_eq!(demands(&time), (true, true));
         time.now_ms = TIMER_WAIT_MS;
         assert_eq!(demands(&time), (false, true));
-        time.now_ms = DELETION_WAIT_MS;
-        assert_eq!(demands(&time), (false, false));
-        time.note(TimeStep::Correct { restarts: false });
-        assert!(time.must_keep(DELETION_WAIT_MS + 1), "a later message");
+        time.now_ms = DOUBT_MS;
+        assert_eq!(demands(&time), (false, true));
     }
 
     #[test]
@@ -265,6 +264,8 @@ mod tests {
         time.now_ms += 60 * MINUTE_MS;
         assert_eq!(demands(&time), (true, false));
         time.now_ms += DAY_MS;
+        assert_eq!(demands(&time), (true, false));
+        time.note(TimeStep::Synchronise(0));
         assert_eq!(demands(&time), (true, true));
     }
 }

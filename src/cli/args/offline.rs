@@ -9,11 +9,13 @@ use clap::Args;
 pub(crate) struct BackupArgs {
     /// Data folder of the server (its --data)
     pub from: PathBuf,
-    /// Folder for the copy
+    /// Folder for the backup; an earlier backup of this chat there is replaced
     pub to: PathBuf,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) bucket: crate::config::stores::BucketSettings,
 }
 
 /// Stands for the data folder of this machine's chat, until the command has found that.

@@ -95,7 +95,7 @@ impl Listed {
         state.extend(self.needs_other_key.then(|| lacking_key.into()));
         state.extend(self.taken_over_by.map(|new| format!("taken over by {new}")));
         state.extend(self.abandoned.then(|| "abandoned".into()));
-        state.extend(self.trial_of.map(|original| format!("a trial of {original}")));
+        state.extend(self.trial_of.map(|original| format!("a rehearsal of {original}")));
         [
             self.chat.to_string(),
             self.generation.clone(),

@@ -56,7 +56,7 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         | Command::Audit(_)
         | Command::About(_)
         | Command::Verify { .. } => HARMLESS,
-        // It replaces only an earlier copy of the same folder.
+        // It replaces only an earlier backup that the new one contains.
         Command::Backup(_) => HARMLESS,
         Command::Key { what: KeyCommand::Create { .. } } => HARMLESS,
         // It makes its plan itself, because no server runs.

@@ -6,13 +6,16 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use crate::cli::args::Format;
+use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::consequences::{Consent, Plan};
 use crate::cli::explain::servers_of_chat;
 use crate::cli::render::counted;
 use crate::cli::{Outcome, warn};
 use crate::client::QueryError;
-use crate::client::servers::{ASK_EVERY, PATIENCE};
+use crate::client::servers::{ASK_EVERY, PATIENCE, ask_everyone};
+use crate::domain::content::ClusterStatus;
+use crate::domain::content::operation::Task;
 use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
 use crate::domain::{ClusterId, ClusterName, Index, NodeId};
 use crate::error::StartError;
@@ -26,6 +29,20 @@ pub(crate) struct Chat {
     nodes: Vec<NodeId>,
     servers: Servers,
     attempt: u64,
+    has_leader: bool,
+}
+
+/// A server whose full disk keeps the chat from storing an entry, by these `statuses`.
+fn blocking_disk(statuses: &[ClusterStatus]) -> Option<&NodeId> {
+    let full: Vec<&NodeId> = statuses
+        .iter()
+        .filter(|status| status.disk_fault.is_some())
+        .map(|status| &status.node)
+        .collect();
+    let mut leaders = statuses.iter().filter_map(|status| status.leader.as_ref());
+    let can_store =
+        2 * full.len() < statuses.len() && leaders.any(|leader| !full.contains(&leader));
+    full.first().copied().filter(|_| !can_store)
 }
 
 fn unexpected() -> StartError {
@@ -37,7 +54,8 @@ impl Chat {
     pub(crate) fn find(servers: Servers, name: Option<ClusterName>) -> Result<Self, StartError> {
         let mut found = servers_of_chat(&servers, name)?;
         // A server that is cut off can check nothing, and gets the change when it is back.
-        if found.iter().any(|it| it.0.leader.is_some()) {
+        let has_leader = found.iter().any(|it| it.0.leader.is_some());
+        if has_leader {
             for (it, _) in found.extract_if(.., |it| it.0.leader.is_none()) {
                 warn(&format!("{} is left out: it knows no leader", it.node));
             }
@@ -48,6 +66,7 @@ impl Chat {
         }
         Ok(Self {
             nodes,
+            has_leader,
             servers: Servers { addresses, ..servers },
             attempt: fastrand::Rng::new().u32(..).into(),
         })
@@ -126,6 +145,33 @@ impl Chat {
         Ok((version, plan))
     }
 
+    /// Lets servers with a full disk use their reserve, because a change is an entry of the log.
+    fn make_room(&self) -> Result<(), StartError> {
+        let ask = || -> Vec<ClusterStatus> {
+            let answers = ask_everyone(self.servers.addresses.clone(), self.servers.tls.as_ref());
+            answers.into_iter().filter_map(|answer| answer.status.ok()).collect()
+        };
+        if blocking_disk(&ask()).is_none() {
+            return Ok(());
+        }
+        order(&self.servers, Task::FreeReserve);
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let (statuses, is_late) = (ask(), Instant::now() >= deadline);
+            match blocking_disk(&statuses) {
+                Some(node) if is_late => {
+                    return Err(StartError::Other(format!(
+                        "nothing was changed: the disk of {node} is full, and its reserve is used up; free a few MiB there, and repeat the command"
+                    )));
+                }
+                None if is_late || statuses.iter().any(|status| status.leader.is_some()) => {
+                    return Ok(());
+                }
+                _ => std::thread::sleep(ASK_EVERY),
+            }
+        }
+    }
+
     /// Checks `values`, and sets them if the operator accepts the consequences.
     pub(crate) fn change(
         &self,
@@ -133,8 +179,15 @@ impl Chat {
         consent: Consent,
         format: Format,
     ) -> Result<(), StartError> {
+        // A check needs a leader.
+        if !self.has_leader {
+            self.make_room()?;
+        }
         let (version, plan) = self.check_all(&values)?;
-        let set = || self.set(values, Some(version), format).map(|()| Outcome::Done);
+        let set = || {
+            self.make_room()?;
+            self.set(values, Some(version), format).map(|()| Outcome::Done)
+        };
         plan.carry_out(consent, &self.servers, set).map(drop)
     }
 

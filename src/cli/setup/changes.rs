@@ -8,7 +8,7 @@ use crate::cli::explain::try_former_address;
 use crate::cli::output::say;
 use crate::cli::settings::{Chat, Wanted, say_what_waits};
 use crate::cli::warn;
-use crate::client::explain::settings::{HOW_TO_BACK_UP, NO_BACKUPS, waiting};
+use crate::client::explain::settings::{HOW_TO_BACK_UP, LOCAL_BACKUPS, NO_BACKUPS, waiting};
 use crate::client::explain::{address, owners};
 use crate::client::fetch_status;
 use crate::config::stores::Place;
@@ -150,8 +150,8 @@ pub(super) fn offer_take_over(own: &Servers) -> Option<()> {
         || !owners::findings(&[&status]).is_empty();
     (!is_named).then(|| {
         say!(
-            "\nThis chat is a trial until it takes over. It is a copy of the chat {original}, whose servers still take messages if they return.\n\
-             If that chat is gone for good, and this is no trial, take over: roundtable backups take-over {original}"
+            "\nUntil it takes over, this chat counts as a rehearsal. It is a copy of the chat {original}, whose servers still take messages if they return.\n\
+             If that chat is gone for good, take over: roundtable backups take-over {original}"
         );
     })
 }
@@ -174,6 +174,15 @@ pub(super) fn remind(own: &Servers) {
         say!("{NO_BACKUPS} {HOW_TO_BACK_UP}");
     }
     if let Ok(status) = own.ask(|address, tls| fetch_status(address, "", tls)) {
+        if status
+            .operation
+            .settings
+            .iter()
+            .flat_map(|report| &report.rows)
+            .any(Row::is_local_backup)
+        {
+            say!("{LOCAL_BACKUPS} {HOW_TO_BACK_UP}");
+        }
         status.operation.settings.as_ref().inspect(|report| say_what_waits(report));
         if status.operation.sites.as_ref().is_some_and(|site| site.standing == Standing::Restored) {
             warn(

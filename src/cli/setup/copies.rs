@@ -289,7 +289,7 @@ impl Search<'_> {
                     && !other.is_trial
             };
             let marks = [
-                (copy.is_trial, "a trial"),
+                (copy.is_trial, "a rehearsal"),
                 (copy.is_outdated || copies.iter().any(is_replaced), "taken over"),
                 (chosen == Ok(at), "will be used"),
             ];
@@ -327,14 +327,15 @@ fn usable<T>(read: Result<T, StartError>) -> Option<T> {
     read.inspect_err(|error| warn(&format!("this copy cannot be used: {error}"))).ok()
 }
 
-/// A data folder that an operator recovers from is no trial. So it follows its parent, also without a recorded take-over.
+/// A data folder that an operator recovers from is no rehearsal. So it follows its parent, also without a recorded take-over.
 fn place_after_parent(rank: &mut CopyRank, folder: &Path) {
     // Versions before 0.8 recorded only this, and not the term.
     if let Some(original) = original::read(folder)
         && original.cluster != rank.cluster
         && rank.ancestry.ancestors.is_empty()
     {
-        let parent = Ancestor { cluster: original.cluster, shared: (NUMBER_MAX, original.last) };
+        let parent =
+            Ancestor { cluster: original.cluster, shared: (NUMBER_MAX, original.last), seen: None };
         rank.ancestry = rank.ancestry.of_child(parent);
     }
     if let Some(parent) = rank.ancestry.parent() {

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
@@ -12,10 +13,12 @@ use crate::cli::backups::BackupsCommand;
 use crate::cli::output::note;
 use crate::cli::source::Source;
 use crate::config::key_file::given_key;
+use crate::config::outside::store_settings;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::error::StartError;
-use crate::server::replicated_log::offline::{OfflineLog, Wanted};
+use crate::server::replicated_log::offline::{OfflineLog, Restorable, Wanted};
 use crate::storage::backup::{needs_key, with_stored};
+use crate::storage::objects::Objects;
 use crate::storage::objects::generations::Backups;
 
 /// The id of the flag `--dir` that this module adds.
@@ -86,7 +89,6 @@ fn or_own_data(folder: &mut PathBuf) -> Result<PathBuf, StartError> {
 }
 
 fn complete(command: &mut Command) -> Result<(), StartError> {
-    let mut no_bucket = BucketSettings::default();
     let (from, key_file, bucket) = match command {
         Command::Backups(BackupsCommand::List { place, key_file, bucket, .. }) => {
             if place.is_none() {
@@ -100,7 +102,7 @@ fn complete(command: &mut Command) -> Result<(), StartError> {
             }
             (place.clone().unwrap_or_default(), key_file, &mut source.bucket)
         }
-        Command::Backup(args) => (args.from.clone(), &mut args.key_file, &mut no_bucket),
+        Command::Backup(args) => (args.from.clone(), &mut args.key_file, &mut args.bucket),
         Command::Restore { args, source } => {
             (args.from.clone(), &mut args.key_file, &mut source.bucket)
         }
@@ -129,6 +131,28 @@ fn complete(command: &mut Command) -> Result<(), StartError> {
         *key_file = Some(install.key_file());
     }
     Ok(())
+}
+
+/// The bucket whose cache the data folder `from` is: the `typed` one, or else that of its chat or machine. `copy` has read the folder.
+pub(in crate::cli) fn bucket_of(
+    from: &Path,
+    typed: &BucketSettings,
+    copy: &Restorable,
+) -> Result<Arc<dyn Objects>, StartError> {
+    if let Some(bucket) = typed.files()? {
+        return Ok(bucket);
+    }
+    let is_own =
+        |install: &Installation| install.data().canonicalize().ok() == from.canonicalize().ok();
+    let install = installation_for(from).filter(is_own);
+    let of_machine = |flag: &str| install.as_ref()?.get(flag);
+    let stores = store_settings(of_machine, &places::values_in(&copy.choices));
+    stores.map_err(StartError::Other)?.bucket.files()?.ok_or_else(|| {
+        StartError::Usage(format!(
+            "{} has only a cache of the chat's files; add the server's --files-at, --s3-endpoint and --s3-credentials",
+            from.display()
+        ))
+    })
 }
 
 /// The installation that has the data folder `from`, or else the one that other commands would find.

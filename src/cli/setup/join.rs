@@ -148,9 +148,9 @@ fn must_be_of(
     if own.zip(cluster.cluster_id).is_some_and(|(own, other)| own != other) {
         let problem = match cluster.operation.ancestry.trial_of().filter(|id| Some(*id) == own) {
             Some(original) => format!(
-                "is from before a restore: it has the chat {original}, and the token is from a trial of that chat; if the trial is to replace it, stop this server, run roundtable backups take-over {original} at the trial, and join again"
+                "is from before a restore: it has the chat {original}, and the token is from a rehearsal of that chat; if the rehearsal is to replace it, stop this server, run roundtable backups take-over {original} at the rehearsal, and join again"
             ),
-            None => "is from before a restore, or of a trial; stop the server, move this folder away, and join again".into(),
+            None => "is from before a restore, or of a rehearsal; stop the server, move this folder away, and join again".into(),
         };
         return Err(StartError::Data { path: install.data(), problem, source: None });
     }

@@ -208,7 +208,7 @@ pub(super) fn enclosing_chat(dir: &Path) -> Option<PathBuf> {
     existing.ancestors().find(|folder| is_own_chat(folder)).map(PathBuf::from)
 }
 
-/// Refuses `--dir chat` within the folder `chat`, where it means the existing chat. A script only gets a warning, because released scripts may nest chats.
+/// Refuses `--dir chat` within the folder `chat`, where it means the existing chat. A script may nest chats, and only gets a warning.
 pub(super) fn must_not_repeat_folder(dir: &Path) -> Result<(), StartError> {
     let is_meant = |outer: &PathBuf| {
         outer.ends_with(dir.strip_prefix(".").unwrap_or(dir))

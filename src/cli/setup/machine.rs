@@ -139,6 +139,11 @@ impl MachineArgs {
         ] {
             install.set(flag, value);
         }
+        if install.get("local-backups").is_none() {
+            let own = install.folder.join("backups");
+            let folder = if install.is_package { super::service::BACKUPS.as_ref() } else { &*own };
+            install.set("local-backups", &folder.to_string_lossy());
+        }
         for (flag, path) in self.new_certificate(install).collect::<Vec<_>>() {
             install.set(flag, &path);
         }

@@ -12,15 +12,16 @@ use crate::cli::render::counted;
 use crate::cli::{text_of, warn};
 use crate::client::explain::owners;
 use crate::client::fetch_status;
-use crate::config::outside::backup_settings;
+use crate::config::outside::store_settings;
 use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::operation::{Progress, Skip, Task};
-use crate::domain::content::settings::{NONE, PLACES, Values, WORDS_FOR_NONE};
+use crate::domain::content::settings::{NONE, PLACES, Row, Values, WORDS_FOR_NONE};
 use crate::domain::input::keyword;
 use crate::domain::visible::visible_lines;
 use crate::error::StartError;
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::settings::Choices;
 use crate::storage::objects::generations::Backups;
 use crate::storage::objects::{Objects, has_files, owner, try_writing};
 
@@ -59,8 +60,11 @@ pub(super) fn check(args: &InitArgs, install: &Installation) -> Result<Shared, S
         {
             settings.backup_to.take_if(|_| flag == "backup-to");
             typed.remove(flag);
-            // A new chat has these settings off by default.
-            typed.extend((!install.is_new()).then(|| (flag.into(), Setting::Value(NONE.into()))));
+            // A new chat has the other two off by default.
+            typed.extend(
+                (!install.is_new() || flag == "backup-to")
+                    .then(|| (flag.into(), Setting::Value(NONE.into()))),
+            );
         }
     }
     if let Some(Place::Folder(folder)) = &settings.backup_to
@@ -130,7 +134,11 @@ pub(super) fn for_restore(
 
 /// The chat's own settings in `state`, also those that wait for a take-over.
 pub(super) fn settings_in(state: &ReplicatedStorage) -> Values {
-    let choices = state.settings.choices().iter();
+    values_in(state.settings.choices())
+}
+
+pub(super) fn values_in(choices: &Choices) -> Values {
+    let choices = choices.iter();
     choices.filter_map(|(name, choice)| Some((name.clone(), choice.text.clone()?))).collect()
 }
 
@@ -139,7 +147,9 @@ pub(super) fn of_backups(
     install: &Installation,
     chat: &Values,
 ) -> Result<StoreSettings, StartError> {
-    backup_settings(|flag| install.get(flag), chat).map_err(StartError::Other)
+    let stores = store_settings(|flag| install.get(flag), chat).map_err(StartError::Other)?;
+    let bucket = stores.bucket.clone().without_files();
+    Ok(stores.with_bucket(bucket))
 }
 
 /// Warns if nobody has an account in the chat of `own` yet, and its backup location has the backups of another chat.
@@ -175,7 +185,12 @@ pub(super) fn confirm(install: &Installation, own: &Servers) -> Result<(), Start
             let problem = format!(
                 "the server runs, but has not written to its place for backups or files: {fault}; it keeps trying; see roundtable settings"
             );
-            if install.is_new() {
+            // Nobody has asked for the machine's local folder.
+            let report = own.status()?.operation.settings.unwrap_or_default();
+            let is_chosen = |row: &Row| {
+                PLACES.contains(&&*row.name) && row.value != NONE && !row.is_local_backup()
+            };
+            if install.is_new() && report.rows.iter().any(is_chosen) {
                 return Err(StartError::Other(problem));
             }
             warn(&problem);

@@ -82,6 +82,7 @@ pub(in crate::cli) fn recover(args: &RecoverArgs) -> Result<Outcome, StartError>
         plan.note("An earlier recovery has restored the chat. Its last steps remain.".into());
         return plan.carry_out(args.consent, &own, || finish(&mut install, &key, original));
     }
+    must_have_one_key(&install, &own)?;
     must_be_movable(&install)?;
     let newest = Search { install: &install, key: &key, chat: args.chat }.latest(&args.from)?;
     answers
@@ -140,6 +141,19 @@ fn search_majority(install: &Installation, own: &Servers) -> Vec<ClusterStatus> 
         }
         std::thread::sleep(LOOK);
     }
+}
+
+/// Refuses the recovery while a member runs with another key. That server may have the majority.
+fn must_have_one_key(install: &Installation, own: &Servers) -> Result<(), StartError> {
+    let mut answers =
+        ask_everyone([own.addresses.clone(), install.peers()].concat(), own.tls.as_ref());
+    answers.extend(crate::client::servers::unmet_with_other_key(&answers, own.tls.as_ref()));
+    answers.iter().find(|answer| answer.has_other_key()).map_or(Ok(()), |answer| {
+        Err(StartError::Other(format!(
+            "nothing was changed: the server at {} runs, but with another key, so it may not be lost; see roundtable explain. If another chat runs there, stop it first",
+            answer.address
+        )))
+    })
 }
 
 /// Whether the voters that are `present` and have their log are a majority, by what `status` knows.

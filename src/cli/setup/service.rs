@@ -17,7 +17,7 @@ use crate::storage::files;
 /// The name of the package's unit, user and group.
 const NAME: &str = "roundtable";
 /// The folder to which the unit may back up.
-const BACKUPS: &str = "/var/backups/roundtable";
+pub(super) const BACKUPS: &str = "/var/backups/roundtable";
 /// The folder for additions to the unit.
 const DROP_INS: &str = "/etc/systemd/system/roundtable.service.d";
 

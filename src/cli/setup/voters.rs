@@ -111,7 +111,9 @@ pub(super) fn tell(servers: &Servers) -> Result<usize, StartError> {
         _ => say!("\nOnly {living} of {all} voters are up: the chat survives {survived}."),
     }
     for id in voters.iter().filter(|it| !it.connected).map(|it| &it.id) {
-        say!("{id} is down. Start it, or if it is gone for good: roundtable member remove {id}");
+        say!(
+            "{id} is down. Start it. If it is gone for good, replace it on a new machine: roundtable join TOKEN --replace {id}"
+        );
     }
     Ok(all)
 }

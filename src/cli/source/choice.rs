@@ -12,6 +12,7 @@ use crate::domain::content::ancestry::copies::{CopyRank, latest};
 use crate::domain::timestamp::JUMP_MS;
 use crate::domain::{ClusterId, Key};
 use crate::error::StartError;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
 use crate::storage::objects::generations::chats::Chats;
 use crate::storage::objects::generations::order::Ranking;
@@ -121,6 +122,19 @@ impl LogReader<'_> {
             let has_terms = known.as_ref().is_some_and(|rank| !rank.terms.is_empty());
             if has_terms { known } else { in_log(generation, known) }
         })
+    }
+
+    /// The state in the latest generation that can be read, if that is later than `own`, and of the same chat.
+    pub(super) fn state_after(
+        self,
+        own: &Generation,
+    ) -> Result<Option<ReplicatedStorage>, StartError> {
+        let chats = chats_in(self.backups)?;
+        let all = chats.generations.get(&own.cluster).into_iter().flatten();
+        let ranking =
+            self.rank(&Vec::from_iter(all.filter(|other| self.backups.has_key_of(other))))?;
+        let mut later = ranking.all.iter().rev().take_while(|(other, _)| *other != own);
+        Ok(later.find_map(|(other, _)| self.read(other, OfflineLog::into_state)))
     }
 
     /// The first generation that was made after `until_ms`. The log of the latest one says which generations had a wrong clock.
@@ -239,11 +253,11 @@ fn several(backups: &Backups, chats: &Chats, ids: &[ClusterId]) -> Result<String
         let all = &chats.generations[id];
         let [first, last] = [all.first(), all.last()].map(|it| it.map_or_default(local_time));
         let original = rank_of_chat(backups, chats, *id)?.ancestry.trial_of();
-        let mark = original.map_or_default(|original| format!("a trial of {original}"));
+        let mark = original.map_or_default(|original| format!("a rehearsal of {original}"));
         rows.push([id.to_string(), all.len().to_string(), first, last, mark]);
     }
     Ok(format!(
-        "the backups of several chats, such as the real one and a trial, or two that have diverged:\n{}choose one with --chat ID; to see what it has: roundtable backups try PLACE --chat ID",
+        "the backups of several chats, such as the real one and a rehearsal, or two that have diverged:\n{}choose one with --chat ID; to see what it has: roundtable backups try PLACE --chat ID",
         columns(&rows)
     ))
 }

@@ -30,7 +30,7 @@ fn difference(said: &[&ClusterStatus]) -> Option<NamedFinding> {
 }
 
 /// Compares the servers' clocks with that of this computer, which has asked them during `asked_ms`. Either clock may be the wrong one,
-/// so this needs action only if the chat's time is about to delete messages.
+/// so this needs action only if a confirmation of the chat's time would delete messages.
 pub(crate) fn beside_own<'a>(
     said: impl Iterator<Item = &'a ClusterStatus>,
     asked_ms: RangeInclusive<u64>,
@@ -48,7 +48,7 @@ pub(crate) fn beside_own<'a>(
     let what = format!("The clock of {node} is {} {side} that of this computer.", about(size_ms));
     Some(if doomed > 0 {
         Condition::ClockDiffersFromOwn.trouble(
-            format!("{what} When the wait after its jump ends, the chat deletes old messages by that clock: up to {doomed}."),
+            format!("{what} If somebody confirms that date, the chat deletes old messages: up to {doomed}."),
             "Set the wrong clock now. If the server's clock is right, run roundtable confirm-time.",
         )
     } else {
@@ -59,8 +59,7 @@ pub(crate) fn beside_own<'a>(
 /// A chat that was switched off has jumped ahead, too. That needs no action, because the chat goes on by itself.
 fn unconfirmed(jump: &ClockJump) -> NamedFinding {
     let what = describe(jump);
-    let remedy =
-        "If the clock is wrong, set it. If it is right, run roundtable confirm-time, or wait.";
+    let remedy = "If the clock is wrong, set it. If it is right, run roundtable confirm-time.";
     if jump.time_ms < jump.former_ms {
         Condition::ClockJumped.trouble(what, remedy)
     } else {
@@ -82,10 +81,10 @@ pub(crate) fn describe(jump: &ClockJump) -> String {
     let count = |label: &str, count: u64| {
         if count == 0 { String::new() } else { format!(" ({label} {count})") }
     };
-    if jump.deletion_waits_ms > 0 {
-        let (wait, old) =
-            (about(jump.deletion_waits_ms), count("old messages: up to", *old_messages));
-        sentences.push(format!("Deleting by age waits for {wait}{old}."));
+    if *old_messages > 0 {
+        sentences.push(format!(
+            "Until the date is confirmed, retention counts only running time, and so keeps old messages: up to {old_messages}."
+        ));
     }
     if jump.timers_wait_ms > 0 {
         let (wait, due) = (about(jump.timers_wait_ms), count("due:", *due_timers));

@@ -24,6 +24,7 @@ pub(crate) enum Condition {
     // Servers.
     ServerSilent,
     ServerDead,
+    OtherKey,
     ServerWaits,
     ServerAlone,
     ServerLags,
@@ -42,6 +43,7 @@ pub(crate) enum Condition {
     TimeUnsynchronised,
     // Messages and files.
     StatesDiffer,
+    LogDiscarded,
     MessageHeldBack,
     MessageUnacknowledged,
     FilesMissing,
@@ -54,6 +56,7 @@ pub(crate) enum Condition {
     BackupsAbandoned,
     BackupsEnded,
     NoBackups,
+    BackupsLocal,
     PlaceShared,
     UpgradeUnfinished,
     UpgradeOnTrial,

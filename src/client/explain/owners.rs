@@ -34,10 +34,21 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
             && what.iter().all(|shared| *shared == HAS_BACKUPS)
         {
             return Condition::PlaceShared.note(
-                format!("This chat shares its backup location with another chat {trial}, which is a trial of this chat. {HAS_BACKUPS}"),
-                &format!("When the trial is over, stop its servers, and delete backups/{trial} in the backup location."),
+                format!("This chat shares its backup location with another chat {trial}, which is a rehearsal of this chat. {HAS_BACKUPS}"),
+                &format!("When the rehearsal is over, stop its servers, and delete backups/{trial} in the backup location."),
             );
         }
+        if let Some(old) = id.filter(|id| said.iter().any(|status| status.operation.ancestry.turn_against(*id) > 0))
+            && what.iter().all(|shared| *shared == HAS_BACKUPS)
+        {
+            return Condition::PlaceShared.note(
+                format!("This chat has taken over from the chat {old}, which has later backups than the restore has read. {HAS_BACKUPS}"),
+                &format!("To read them: roundtable export PLACE --chat {old} --all --html. If that chat is gone for good, then delete backups/{old} in the backup location."),
+            );
+        }
+        let places = [(HAS_BACKUPS, "backup location"), (HAS_TAKEN_OVER, "backup location"), (OWNS_BUCKET, "bucket"), (ORDERS, "domain")];
+        let places: BTreeSet<&str> = places.into_iter().filter(|(sign, _)| what.contains(sign)).map(|(_, place)| place).collect();
+        let places = Vec::from_iter(places).join(" and ");
         let is_ancestor = id.is_some_and(|id| said.iter().any(|status| status.operation.ancestry.ancestor(id).is_some()));
         let id = id.map_or_default(|id| format!(" {id}"));
         let kinship = if is_ancestor { ", its original from before a restore or a recovery" } else { "" };
@@ -45,8 +56,8 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
         NamedFinding {
             condition: Condition::PlaceShared,
             weight,
-            what: format!("This chat shares its backup location, bucket or domain with another chat{id}{kinship}. {}", Vec::from_iter(what).join(" ")),
-            remedy: Some(format!("If that chat is gone for good, and this is no trial, take over: roundtable backups take-over{id}")),
+            what: format!("This chat shares its {places} with another chat{id}{kinship}. {}", Vec::from_iter(what).join(" ")),
+            remedy: Some(format!("If that chat is gone for good, and this is no rehearsal, take over: roundtable backups take-over{id}")),
         }
     });
     findings.collect()

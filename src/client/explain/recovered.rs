@@ -1,4 +1,4 @@
-//! Findings about related chats: a trial beside its original, old machines that return after a recovery, and two chats that both serve.
+//! Findings about related chats: a rehearsal beside its original, old machines that return after a recovery, and two chats that both serve.
 
 use super::{Condition, NamedFinding};
 use crate::domain::ClusterId;
@@ -60,17 +60,22 @@ pub(crate) fn of_relatives(old: &ClusterStatus, new: &ClusterStatus) -> Option<N
         });
     }
     let (outdated, kept) = names_for(is_descendant);
+    let still = if old.not_ready.is_none() {
+        format!(" Messages that {old_node} still accepts do not reach it.")
+    } else {
+        String::new()
+    };
     Some(Condition::Superseded.trouble(
-        format!("{old_node} has {outdated}. The {kept} runs on {new_node}, and gets no message that {old_node} still accepts."),
+        format!("{old_node} has {outdated}. The {kept} runs on {new_node}.{still}"),
         format!("Keep the chat on {new_node}, and stop {old_node} and every other server of its chat. {EXPORT}. {REJOIN}"),
     ))
 }
 
-/// `trial` names a trial, and `place` says where its `original` runs.
+/// `trial` names a rehearsal, and `place` says where its `original` runs.
 fn trial_beside(trial: &str, place: &str, original: ClusterId) -> NamedFinding {
     Condition::OriginalRuns.trouble(
-        format!("{trial} is a trial: it was restored from the chat {original}, and has not taken over. That chat runs {place}. What people write in one chat does not reach the other."),
-        format!("Stop the trial when you have checked it. Only if the trial is to replace the chat {original}, stop that chat's servers, and run at the trial: roundtable backups take-over {original}"),
+        format!("{trial} is a rehearsal: it was restored from the chat {original}, and has not taken over. That chat runs {place}. What people write in one chat does not reach the other."),
+        format!("Stop the rehearsal when you have checked it. Only if the rehearsal is to replace the chat {original}, stop that chat's servers, and run at the rehearsal: roundtable backups take-over {original}"),
     )
 }
 
@@ -113,7 +118,7 @@ fn original_runs(status: &ClusterStatus) -> Option<NamedFinding> {
 fn is_trial(status: &ClusterStatus) -> Option<NamedFinding> {
     let original = status.operation.ancestry.trial_of()?;
     Some(Condition::Trial.note(
-        format!("This chat is a trial: it was restored from the chat {original}, and has not taken over."),
+        format!("This chat is a rehearsal: it was restored from the chat {original}, and has not taken over."),
         &format!("If that chat is gone for good, take over: roundtable backups take-over {original}"),
     ))
 }

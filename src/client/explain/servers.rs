@@ -16,12 +16,17 @@ const RESTART_MS: u64 = 3000;
 /// All findings about servers.
 pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     let mut all = silent(answers, said);
-    all.extend(unmet_voters(said));
+    // An unmet voter's address is not known by its id.
+    let unmet = unmet_voters(said);
+    if unmet.len() > answers.iter().filter(|answer| answer.has_other_key()).count() {
+        all.extend(unmet);
+    }
     all.extend(unhealthy(said));
     all.extend(super::clocks::findings(said));
     for status in said {
         all.extend(deaf(status, said));
         all.extend(full_disk(status));
+        all.extend(discarded_log(status));
         all.extend(slow_disk(status));
         all.extend(waits(status));
         all.extend(other_leader(status, said));
@@ -66,7 +71,11 @@ fn views<'a>(
 
 /// Servers that did not answer: those that other servers name, and those at the given addresses.
 fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding> {
-    let missing = views(said, |server| !has_answered(said, &server.id));
+    let has_other_key = |address: &str| {
+        answers.iter().any(|answer| answer.has_other_key() && answer.address == address)
+    };
+    let missing =
+        views(said, |server| !has_answered(said, &server.id) && !has_other_key(&server.address));
     let mut all = Vec::new();
     for (id, views) in &missing {
         let address = &views[0].1.address;
@@ -102,7 +111,7 @@ fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<NamedFinding
     }
     let is_named = |address: &str| missing.values().any(|views| *views[0].1.address == *address);
     for ServerAnswer { address, status } in
-        answers.iter().filter(|answer| !is_named(&answer.address))
+        answers.iter().filter(|answer| !is_named(&answer.address) && !answer.has_other_key())
     {
         if let Err(reason) = status {
             all.push(Condition::ServerSilent.note(
@@ -160,6 +169,14 @@ fn full_disk(status: &ClusterStatus) -> Option<NamedFinding> {
     Some(Condition::DiskFull.trouble(
         format!("{node} cannot write its log ({fault}): it acknowledges no messages."),
         format!("Free space for the data folder of {node}; it resumes automatically."),
+    ))
+}
+
+fn discarded_log(status: &ClusterStatus) -> Option<NamedFinding> {
+    let (node, name) = (&status.node, status.operation.discarded.first()?);
+    Some(Condition::LogDiscarded.trouble(
+        format!("{node} has discarded a log that contradicted the chat's, as after a rollback. That log may have acknowledged messages that the chat lacks."),
+        format!("On the machine of {node}, read them with the path of its data folder as DATA: roundtable export DATA/{name} --all --html. Then delete DATA/{name}."),
     ))
 }
 

@@ -6,13 +6,15 @@ use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::mail::MailStatus;
-use crate::domain::content::settings::{RETENTION, Report, Source, is_of_logins};
+use crate::domain::content::settings::{NONE, RETENTION, Report, Row, Source, is_of_logins};
 
 /// What `explain` and `init` say about a chat without backups.
 pub(crate) const NO_BACKUPS: &str =
     "This chat has no backups, so it is lost with its servers' disks.";
+/// The same about a chat with the default backups.
+pub(crate) const LOCAL_BACKUPS: &str = "This chat backs up to a folder on each server's own machine. That undoes an accident, but does not survive the loss of all these machines.";
 pub(crate) const HOW_TO_BACK_UP: &str =
-    "Give them a place: roundtable settings set backup-to PLACE";
+    "Choose a bucket or a shared folder: roundtable settings set backup-to PLACE";
 
 /// Whether the chat is more than a demonstration for guests on one machine.
 fn is_in_use(status: &ClusterStatus) -> bool {
@@ -57,15 +59,19 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<NamedFinding> {
     findings.extend(overruled(&reports));
     findings.extend(reports.values().find_map(|it| waiting(it)));
     findings.extend(reports.values().find_map(|report| moved_retentions(report)));
+    let backup_rows =
+        || reports.values().flat_map(|report| &report.rows).filter(|row| row.name == "backup-to");
     if reports.values().any(|report| report.has_lost_backups)
-        && reports.values().all(|report| report.value("backup-to").is_none())
+        && backup_rows().all(|row| row.value == NONE || row.is_local_backup())
     {
         findings.push(Condition::BackupsEnded.trouble(
-            "This chat had automatic backups, and makes none now.".into(),
+            "This chat had a backup location, and writes no backups there now.".into(),
             "Give them a place: roundtable settings set backup-to PLACE. To go on without backups, give none as the place.",
         ));
     } else if said.iter().any(|status| is_in_use(status)) && lacks_backups(&reports) {
         findings.push(Condition::NoBackups.note(NO_BACKUPS.into(), HOW_TO_BACK_UP));
+    } else if backup_rows().next().is_some() && backup_rows().all(Row::is_local_backup) {
+        findings.push(Condition::BackupsLocal.note(LOCAL_BACKUPS.into(), HOW_TO_BACK_UP));
     }
     findings
 }
@@ -124,7 +130,7 @@ fn overruled(reports: &BTreeMap<&NodeId, &Report>) -> Vec<NamedFinding> {
     }
     let finding = |(reason, names): (&String, BTreeSet<&str>)| {
         let remedy = if names.contains("retain-room") {
-            "To keep that room's messages, give it the same retain-room at its home."
+            "Set retain-room at that room's home."
         } else {
             "Change one of these settings with roundtable settings, or unset the one that you do not need."
         };
@@ -155,7 +161,7 @@ pub(crate) fn waiting(report: &Report) -> Option<NamedFinding> {
     let each: Vec<_> = waiting.map(|(name, (value, _))| format!("{name} {value}")).collect();
     Some(Condition::SettingsWait.note(
         format!(
-            "This chat does not yet use these settings of the chat or site that it replaces: {}.",
+            "This chat does not yet use these settings of the chat {chat}, from which it has them: {}.",
             each.join(", ")
         ),
         &format!(

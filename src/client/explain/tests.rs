@@ -143,7 +143,12 @@ fn a_wiped_voter_does_not_hide_the_missing_one() {
     }
     said[0].order.as_mut().unwrap().last += 1;
     let found = &diagnose(&answers(said))[0];
-    assert!(found.what.ends_with("keeps n3 from voting), 2 are needed; missing: n1."), "{found:?}");
+    assert!(
+        found.what.ends_with(
+            "n3 cannot vote with an empty or outdated disk), 2 are needed; missing: n1."
+        ),
+        "{found:?}"
+    );
     let remedy = found.remedy.as_ref().unwrap();
     assert!(
         remedy.starts_with("Restart n1") && remedy.contains("stop all servers but n2"),
@@ -464,10 +469,9 @@ fn a_jump_of_the_clock_needs_action_only_if_it_goes_back() {
     let (server, day_ms) = ("n2".to_string(), 86_400_000);
     let quiet =
         ClockJump { server, time_ms: 365 * day_ms, former_ms: 9000, ..ClockJump::default() };
-    let waiting = ClockJump { deletion_waits_ms: day_ms - 5000, old_messages: 20, ..quiet.clone() };
+    let waiting = ClockJump { old_messages: 20, ..quiet.clone() };
     let back = ClockJump { time_ms: 0, former_ms: day_ms / 8, ..quiet.clone() };
-    let idle = ClockJump { old_messages: 0, ..waiting.clone() };
-    let found = [quiet, waiting, back, idle].map(|jump| {
+    let found = [quiet, waiting, back].map(|jump| {
         let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
         said.iter_mut().for_each(|status| status.operation.clock_jump = Some(jump.clone()));
         lines(said).remove(1)
@@ -476,9 +480,10 @@ fn a_jump_of_the_clock_needs_action_only_if_it_goes_back() {
     assert_eq!(found[0], format!("· {ahead}"));
     assert_eq!(
         found[1],
-        format!("· {ahead} Deleting by age waits for 24 hours (old messages: up to 20).")
+        format!(
+            "· {ahead} Until the date is confirmed, retention counts only running time, and so keeps old messages: up to 20."
+        )
     );
-    assert_eq!(found[3], format!("· {ahead} Deleting by age waits for 24 hours."));
     assert_eq!(
         found[2],
         "! The clock of n2 has jumped 3 hours back, so new messages get an earlier date."

@@ -127,7 +127,7 @@ fn count_voters(present: &[&NodeId], empty: &[&NodeId], all: usize) -> String {
         [] if count == all => format!("all {all} voters are up"),
         [] => format!("{count} of {all} voters {are} up ({present})"),
         _ => format!(
-            "{count} of {all} voters {are} up with the log ({present}; an empty disk keeps {wiped} from voting)"
+            "{count} of {all} voters {are} up with the log ({present}; {wiped} cannot vote with an empty or outdated disk)"
         ),
     }
 }
@@ -210,10 +210,10 @@ fn most_have_lost_their_logs(
 fn how_to_recover(said: &[&ClusterStatus]) -> Option<String> {
     let best = best(said)?;
     let (node, cluster_id) = (&best.node, best.cluster_id?);
-    // A trial may lack what its original has backed up since. `recover` then stops, unless the operator has chosen a chat.
+    // A rehearsal may lack what its original has backed up since. `recover` then stops, unless the operator has chosen a chat.
     let (choice, warning) = best.operation.ancestry.trial_of().map_or_else(Default::default, |original| {
         let warning = format!(
-            "That command keeps this trial, without the later changes of the chat {original}. To get that chat back instead, use --chat {original}. "
+            "That command keeps this rehearsal, without the later changes of the chat {original}. To get that chat back instead, use --chat {original}. "
         );
         (format!(" --chat {cluster_id}"), warning)
     });

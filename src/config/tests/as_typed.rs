@@ -17,14 +17,14 @@ fn of_file(text: impl AsRef<[u8]>) -> Result<ServerSettings, String> {
 fn sizes_and_numbers_may_have_units_and_separators() {
     let memory = |text| with("--history-memory-max", text).tuning.history_memory_max;
     assert_eq!((memory("1GB"), memory("1GiB")), (Some(1_000_000_000), Some(1 << 30)));
-    assert_eq!(with("--bytes-per-day", "10MiB").tuning.bytes_per_day, 10 << 20);
-    assert_eq!(with("--rooms-max", "1,000").tuning.rooms_max, 1000);
-    assert_eq!(with("--rooms-max", "1500.0").tuning.rooms_max, 1500);
+    assert_eq!(with("--bytes-per-day", "10MiB").chat.rules().limits.bytes_per_day, 10 << 20);
+    assert_eq!(with("--rooms-max", "1,000").chat.rules().limits.rooms_max, 1000);
+    assert_eq!(with("--rooms-max", "1500.0").chat.rules().limits.rooms_max, 1500);
     assert_eq!(with("--server-timeout-ms", "2.5s").tuning.server_timeout_ms, 2500);
-    assert_eq!(with("--request-share", "15%").tuning.request_share, 15);
+    assert_eq!(with("--request-share", "15%").chat.rules().limits.request_share, 15);
     let month = Duration::from_secs(30 * 86_400);
-    assert_eq!(with("--retain", "30 days").tuning.retain, Retain::Age(month));
-    assert_eq!(with("--erase-within", "1 month").tuning.erase_within, Some(month));
+    assert_eq!(with("--retain", "30 days").chat.rules().retain, Retain::Age(month));
+    assert_eq!(with("--erase-within", "1 month").chat.rules().erase_within, month);
     for flag in ["--retain 6m", "--erase-within 6m", "--retain-room lobby=6M"] {
         let refusal = refusal(&format!("--id n1 --design raft {flag}"));
         assert!(refusal.contains("min for minutes, mo for months"), "{refusal}");
@@ -34,8 +34,8 @@ fn sizes_and_numbers_may_have_units_and_separators() {
 #[test]
 fn lists_may_have_spaces_and_a_trailing_comma() {
     for text in ["lobby=7d, dev=1d", "#Lobby = 7 days,dev=1d,"] {
-        let rooms = with("--retain-room", text).tuning.retain_room;
-        assert_eq!(rooms, ["lobby=7d".parse().unwrap(), "dev=24h".parse().unwrap()], "{text}");
+        let rooms = with("--retain-room", text).chat.rules().retain_rooms;
+        assert_eq!(rooms, ["dev=24h".parse().unwrap(), "lobby=7d".parse().unwrap()], "{text}");
     }
     assert_eq!(with("--rooms", "#Lobby, dev,").rooms, ["lobby", "dev"]);
     for text in ["a:1 b:2", "a:1, b:2,", "a:1;b:2", "a:1\nb:2\r", "https://a:1/, http://b:2"] {
@@ -45,12 +45,13 @@ fn lists_may_have_spaces_and_a_trailing_comma() {
 
 #[test]
 fn a_rooms_retention_is_honoured_or_refused() {
-    let rooms = with("--retain-room", "legal=forever,").tuning.retain_room;
+    let rooms = with("--retain-room", "legal=forever,").chat.rules().retain_rooms;
     assert_eq!(rooms, ["legal=forever".parse().unwrap()]);
     for (flags, words) in [
         ("--design raft --retain-room legal=1d --retain-room #Legal=forever", "legal twice"),
-        ("--design ring --retain-room lobby=1d", "deletes no messages"),
-        ("--design ring --erase-within 1d", "deletes no messages"),
+        ("--design ring --retain-room lobby=1d", "remove --retain-room, or"),
+        ("--design ring --erase-within 1d", "remove --erase-within, or"),
+        ("--design ring --registration open --ack leader", "remove --registration and --ack, or"),
     ] {
         let refusal = refusal(&format!("--id n1 {flags}"));
         assert!(refusal.contains(words), "{refusal}");
@@ -71,7 +72,7 @@ fn an_address_may_be_pasted_or_lack_its_port() {
 fn words_may_have_capitals_and_spaces() {
     assert_eq!(said_as(&["--id", "n1", "--design", "Raft\r"]).unwrap().design, Design::Raft);
     for (text, guests) in [("No", "no"), ("false", "no"), ("0", "no"), (" YES", "yes")] {
-        assert_eq!(with("--guests", text).guests, guests);
+        assert_eq!(with("--guests", text).chat.rules().text("guests").unwrap(), guests);
     }
     assert_eq!(with("--log", "INFO").tuning.log, Some(log::LevelFilter::Info));
     assert_eq!(said("--id n1 --election Bully").unwrap().election, Some(ElectionKind::Bully));
@@ -91,8 +92,8 @@ fn the_settings_file_may_be_saved_by_any_editor() {
     for bytes in as_saved(text) {
         let it = of_file(bytes).unwrap();
         assert_eq!(
-            (it.design, it.guests.as_str(), it.tuning.rooms_max),
-            (Design::Raft, "no", 1500)
+            (it.design, it.chat.rules().takes_guests, it.chat.rules().limits.rooms_max),
+            (Design::Raft, false, 1500)
         );
         assert!(it.no_discovery && !it.insecure);
         assert_eq!([it.rooms, it.peers].concat(), ["a", "b", "127.0.0.1:1"]);
@@ -125,7 +126,7 @@ fn an_ambiguous_settings_file_is_refused_with_the_cause() {
         r#"{"design": "raft", "guests": "yes", "guests": "no", "rooms_max": 5, "rooms-max": 6}"#,
     )
     .unwrap();
-    assert_eq!((last.guests.as_str(), last.tuning.rooms_max), ("no", 6));
+    assert_eq!((last.chat.rules().takes_guests, last.chat.rules().limits.rooms_max), (false, 6));
 }
 
 #[test]

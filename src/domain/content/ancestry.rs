@@ -6,7 +6,7 @@
 //!                  └─ c  the ancestors of c are a and b
 //! ```
 //!
-//! Descent alone decides nothing, because a trial restore is a descendant, too. A chat replaces another one only by a take-over.
+//! Descent alone decides nothing, because a rehearsal is a descendant, too. A chat replaces another one only by a take-over.
 //! A take-over can be undone by one in the other direction, so take-overs between two chats are numbered, and the later *turn* counts.
 //!
 //! A chat that was healthy at a take-over keeps serving. The two chats are then each other's *rivals*, until a later take-over decides.
@@ -39,6 +39,9 @@ pub(crate) struct Ancestor {
     pub(crate) cluster: ClusterId,
     /// The last entry of the ancestor that the descendant has, too.
     pub(crate) shared: LogEnd,
+    /// The highest index in the ancestor's copies that the restore could read. Version 0.9 did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seen: Option<Index>,
 }
 
 /// See the module.
@@ -67,7 +70,7 @@ impl Ancestry {
         Some(self.ancestors.last()?.cluster)
     }
 
-    /// The chat from which this one was restored, if this one has not taken over from it. This chat is then a *trial*.
+    /// The chat from which this one was restored, if this one has not taken over from it. This chat is then a *rehearsal*.
     pub(crate) fn trial_of(&self) -> Option<ClusterId> {
         self.parent().filter(|parent| self.turn_against(*parent) == 0)
     }
@@ -75,6 +78,14 @@ impl Ancestry {
     /// The turn in which this chat has taken over from `id`, or 0.
     pub(crate) fn turn_against(&self, id: ClusterId) -> u64 {
         self.replaced.get(&id).copied().unwrap_or(0)
+    }
+
+    /// Notes how much of `original` the restore has seen, unless that is known.
+    pub(crate) fn note_seen(&mut self, original: ClusterId, last: Index) {
+        if let Some(parent) = self.ancestors.last_mut().filter(|parent| parent.cluster == original)
+        {
+            parent.seen.get_or_insert(last);
+        }
     }
 
     /// The ancestry of a chat that is restored from `parent`, which has this ancestry.
@@ -250,7 +261,7 @@ impl Lineage {
     /// The server belongs to the chat `id` now. If it belonged to another chat, it has recovered that chat's log up to `shared`.
     pub(crate) fn belong_to(&mut self, id: ClusterId, shared: LogEnd) {
         if let Some(cluster) = self.cluster.replace(id).filter(|former| *former != id) {
-            self.ancestry = self.ancestry.of_child(Ancestor { cluster, shared });
+            self.ancestry = self.ancestry.of_child(Ancestor { cluster, shared, seen: None });
             (self.successor, self.rivals, self.took_over_ms) = (None, Vec::new(), None);
         }
     }
@@ -274,7 +285,7 @@ impl Lineage {
         self.predecessors = unique.take(ADDRESSES_MAX).cloned().collect();
     }
 
-    /// Where servers of the chats may return from which this chat has taken over. A trial looks for nobody.
+    /// Where servers of the chats may return from which this chat has taken over. A rehearsal looks for nobody.
     pub(crate) fn predecessors(&self) -> &[Address] {
         if self.ancestry.replaced.is_empty() { &[] } else { &self.predecessors }
     }

@@ -61,13 +61,13 @@ pub(crate) struct StoredFile {
     pub(crate) hash: Option<FileHash>,
 }
 
-/// The ages at which a chat deletes messages, in milliseconds.
+/// The ages at which a chat deletes messages, in milliseconds. That of an imported message counts from the import.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Ages {
-    /// That of `retain`, which counts from the import.
+    /// That of `retain`.
     pub(crate) of_chat: Option<u64>,
-    /// Those of `retain-room`, which count from a message's original time.
+    /// Those of `retain-room`.
     pub(crate) of_rooms: BTreeMap<String, u64>,
 }
 

@@ -15,7 +15,7 @@ use crate::domain::{Address, Kind, Message, NodeId};
 pub(crate) struct Machines {
     /// The address of each member. A founder that has never moved is left out, because the record of the first members has its address.
     pub(crate) addresses: BTreeMap<NodeId, Address>,
-    /// This machine's [chat-wide flags](super::settings::is_chat_wide_flag). A data folder is not encrypted, so secrets are left out.
+    /// This machine's [chat-wide flags](super::settings::is_chat_wide_flag), and its `retain-room`. A data folder is not encrypted, so secrets are left out.
     pub(crate) flags: Values,
     /// Whether an earlier record had the flag `backup-to`, and this one does not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -56,6 +56,9 @@ pub(crate) struct Operation {
     /// While the disk fills: the MiB of each part of the data folder, such as `files`. Small parts are left out.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) disk_use: BTreeMap<String, u64>,
+    /// The folders in the data folder that have a discarded log.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) discarded: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) bucket: Option<BucketStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,7 +69,7 @@ pub(crate) struct Operation {
     /// The other clusters with this key that have backups in the same place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) other_chats: Vec<ClusterId>,
-    /// Those of `other_chats` that are trials of this chat.
+    /// Those of `other_chats` that are rehearsals of this chat.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) trials: Vec<ClusterId>,
     /// The other clusters whose backups in the same place all need another key.
@@ -110,8 +113,7 @@ pub(crate) struct ClockJump {
     /// The log time now, and what it would be without the jump.
     pub(crate) time_ms: u64,
     pub(crate) former_ms: u64,
-    /// For how long deleting by age still waits, and the most messages that it then deletes.
-    pub(crate) deletion_waits_ms: u64,
+    /// The most messages that retention deletes if the date is confirmed.
     pub(crate) old_messages: u64,
     /// For how long timers and the removal of expired things still wait, and the number of timers that are then due.
     pub(crate) timers_wait_ms: u64,
@@ -148,8 +150,11 @@ pub(crate) struct Original {
 pub(crate) struct SeenCopies {
     /// The highest index in any of the copies.
     pub(crate) last: Index,
-    /// The generations, by the times in their names. It is empty if the source was a data folder.
+    /// The generations that its key opens, by the times in their names. It is empty if the source was a data folder.
     pub(crate) backups_ms: BTreeSet<u64>,
+    /// The backup location. Version 0.9 did not record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) place: Option<String>,
 }
 
 /// The disk of the data folder, in MiB. Anybody may ask, and bytes would reveal the length of a message.
@@ -232,6 +237,8 @@ pub(crate) enum Task {
     TakeOver {
         from: Option<ClusterId>,
     },
+    /// Give the reserved disk space to the log.
+    FreeReserve,
     /// Connect to a machine that is about to join. It sends the `greeting`.
     Reach {
         address: Address,

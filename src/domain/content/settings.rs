@@ -137,7 +137,7 @@ pub(crate) struct Report {
     pub(crate) unheard: Vec<NodeId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<Box<super::mail::MailStatus>>,
-    /// Whether the chat had a `backup-to`, and now has no backups although nobody has turned them off.
+    /// Whether the chat had a `backup-to`, and now has no backups, or after a restore only local ones, although nobody has chosen that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_lost_backups: bool,
     /// The number of rooms and conversations that keep the retention of another site.
@@ -156,9 +156,14 @@ impl Report {
         .collect()
     }
 
-    /// The value of the setting `name`, unless that is off or has its default.
+    /// The backup location, unless that is off, or only the machine's local folder.
+    pub(crate) fn chosen_backup_place(&self) -> Option<&str> {
+        self.value("backup-to").filter(|_| !self.rows.iter().any(Row::is_local_backup))
+    }
+
+    /// The value of the setting `name`, unless that is off or has the same default on all machines.
     pub(crate) fn value(&self, name: &str) -> Option<&str> {
-        let row = self.rows.iter().find(|row| row.name == name && row.source != Source::Default)?;
+        let row = self.rows.iter().find(|row| row.name == name && row.is_chosen())?;
         Some(&*row.value).filter(|value| ![NONE, "everything"].contains(value))
     }
 }
@@ -177,6 +182,17 @@ pub(crate) struct Row {
     /// The value that the chat had before it was restored, and its id then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) waits: Option<(String, ClusterId)>,
+}
+
+impl Row {
+    /// Whether this is `backup-to`, and the machine's `--local-backups` takes its place.
+    pub(crate) fn is_local_backup(&self) -> bool {
+        self.name == "backup-to" && self.source == Source::Default && self.value != NONE
+    }
+
+    pub(crate) fn is_chosen(&self) -> bool {
+        self.source != Source::Default || self.is_local_backup()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]

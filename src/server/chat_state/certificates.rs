@@ -221,7 +221,7 @@ impl Certificates {
         self.names.values_mut().for_each(|it| it.attempts.urge());
         match request {
             CertificateRequest::Start(plan) if self.plan().is_none_or(|it| *it.0 != plan) => {
-                // The trial of a restore repeats the flags of the real chat.
+                // The rehearsal repeats the flags of the real chat.
                 if self.plan().is_none_or(|it| it.0.domain != plan.domain) {
                     self.owner = Some(cluster);
                 }

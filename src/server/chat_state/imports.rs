@@ -5,7 +5,7 @@
 //!   source of a room   ─▶ name, and the runs of posts that it has got
 //! ```
 //!
-//! An imported message has its original time, and its entry has the log time. `--retain` goes by the entry. So this is the only place where
+//! An imported message has its original time, and its entry has the log time. Retention goes by the entry. So this is the only place where
 //! a higher index can have a much earlier time: see [`Imports::last_before`], and the floors of a [room](super::messages).
 //!
 //! An imported message reaches no inbox, and is never unread.

@@ -10,6 +10,8 @@
 //! leader. Steps of the log time that are no jumps count as running time. A jump ends when its wait is over, when the clock goes back to
 //! the former time, or when an entry confirms the time.
 //!
+//! Retention ignores the end of a wait: messages age by running time until an operator or a time server confirms the date.
+//!
 //! Under the [rules](super::upgrade) of version 0.8, the removal of expired things waits, and read markers from the future are set back.
 //! Both change what later entries do, so they have a list that is equal on all servers. Older servers ignore the other list in a snapshot.
 
@@ -25,10 +27,12 @@ use crate::domain::timestamp::{JUMP_MS, is_jump};
 pub(crate) const JUMP_ID: &str = "clock-jump";
 /// The id of the NOOP that confirms its timestamp.
 pub(crate) const CONFIRMATION_ID: &str = "clock-confirmed";
+/// The id of the NOOP that says that a time server has the log time. Only retention reads it.
+pub(crate) const DATE_ID: &str = "date-confirmed";
 
 /// How long scheduled messages and the removal of expired things wait, in milliseconds of running time.
 pub(crate) const SHORT_WAIT_MS: u64 = 10 * 60 * 1000;
-/// The same for deleting by age.
+/// The same for the end of an upgrade's trial, and for removing deleted files and given-up backups.
 pub(crate) const LONG_WAIT_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// How long ago a clock is taken to have been corrected, if only the end of a wait shows that. The servers may have been off meanwhile.
@@ -86,6 +90,11 @@ struct TimeStep<'a> {
 impl JumpList {
     /// Returns the first index of the jumps that end with `step`.
     fn advance(&mut self, step: TimeStep) -> Option<Index> {
+        self.advance_until(step, LONG_WAIT_MS)
+    }
+
+    /// The same, if a jump ends after `wait_ms`.
+    fn advance_until(&mut self, step: TimeStep, wait_ms: u64) -> Option<Index> {
         let TimeStep { before_ms, now, jumped_at, is_confirmation } = step;
         if let Some(server) = jumped_at {
             let (server, merged) = (server.into(), Vec::new());
@@ -101,8 +110,7 @@ impl JumpList {
                 *ms = ms.saturating_add(passed_ms);
             }
         }
-        let ended =
-            self.0.iter().take_while(|jump| is_confirmation || jump.waited_ms >= LONG_WAIT_MS);
+        let ended = self.0.iter().take_while(|jump| is_confirmation || jump.waited_ms >= wait_ms);
         let count = ended.count();
         self.0.drain(..count).next().map(|first| first.index)
     }
@@ -142,16 +150,41 @@ pub(crate) struct Jumps {
     all: JumpList,
     /// Those since the rules of version 0.8 began.
     under_rules: JumpList,
+    /// Those that retention doubts, once the wait of one is over. Until then they are those in `all`. No entry's effect depends on them,
+    /// and version 0.9 ignores them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    undated: Option<JumpList>,
 }
 
 impl Jumps {
     pub(crate) fn is_empty(&self) -> bool {
-        self.all.0.is_empty() && self.under_rules.0.is_empty()
+        self.all.0.is_empty() && self.under_rules.0.is_empty() && self.undated.is_none()
     }
 
     /// The oldest first.
     pub(crate) fn unconfirmed(&self) -> &[Jump] {
         &self.all.0
+    }
+
+    /// The jumps after which nobody has confirmed the date, the oldest first.
+    pub(crate) fn undated(&self) -> &[Jump] {
+        &self.undated.as_ref().unwrap_or(&self.all).0
+    }
+
+    /// Like [`JumpList::advance`]. Only `is_dated` ends jumps whose wait is over: a clock that kept running vouches only for later ones.
+    fn advance(&mut self, step: TimeStep, is_dated: bool) -> Option<Index> {
+        let may_end = |first: &Jump| first.waited_ms.saturating_add(JUMP_MS) >= LONG_WAIT_MS;
+        if self.undated.is_none() && self.all.0.first().is_some_and(may_end) {
+            self.undated = Some(self.all.clone());
+        }
+        let ended = self.all.advance(step);
+        if let Some(undated) = &mut self.undated {
+            undated.advance_until(TimeStep { is_confirmation: is_dated, ..step }, u64::MAX);
+            let confirmed = ended.filter(|_| step.is_confirmation);
+            undated.0.retain(|jump| confirmed.is_none_or(|first| jump.index < first));
+        }
+        self.undated.take_if(|undated| undated.0.is_empty());
+        ended
     }
 
     /// See [`Now::removal_ms`].
@@ -189,7 +222,8 @@ impl ReplicatedStorage {
         let jumped_at = (noop_id == Some(JUMP_ID)).then_some(&*entry.sender_id);
         let step = TimeStep { before_ms, now, jumped_at, is_confirmation };
         let doubted_ms = self.jumps.latest_ms(now.ms);
-        let ended = self.jumps.all.advance(step);
+        let is_dated = noop_id == Some(DATE_ID) || is_confirmation && noop_id.is_none();
+        let ended = self.jumps.advance(step, is_dated);
         if now.has_rules(V0_8) {
             if self.jumps.under_rules.advance(step).is_some() || now.ms < before_ms {
                 let latest_ms = self.jumps.under_rules.latest_ms(now.ms);
@@ -217,6 +251,12 @@ impl ReplicatedStorage {
 }
 
 impl Overview<'_> {
+    /// The log time, less the unconfirmed jumps ahead in the last `age_ms` of running time. A message that is `age_ms` older has that age.
+    pub(crate) fn running_ms(self, age_ms: u64) -> u64 {
+        let (Jumps { all, undated, .. }, now_ms) = (&self.0.jumps, self.0.now.ms);
+        now_ms - undated.as_ref().unwrap_or(all).held_ms(now_ms, 0, age_ms)
+    }
+
     /// The time for work that cannot be undone, if a clock shows `clock_ms`. For `wait_ms` after a jump ahead, that is the former time.
     pub(crate) fn safe_ms(self, clock_ms: u64, wait_ms: u64) -> u64 {
         let now_ms = self.0.now.ms;

@@ -130,7 +130,9 @@ impl MembershipManager {
 
     /// Whether this data folder has ever run with the flag `backup-to`.
     pub(crate) fn has_had_backups(&self) -> bool {
-        self.machines.had_backups || self.machines.flags.contains_key("backup-to")
+        let place = self.machines.flags.get("backup-to");
+        self.machines.had_backups
+            || place.is_some_and(|place| place.0 != crate::domain::content::settings::NONE)
     }
 
     /// Journals `machines`, unless the journal has the same values.

@@ -9,7 +9,7 @@ use crate::network::backoff::Backoff;
 /// The pause after the first failed dial; it doubles up to [`DIAL_PAUSE_MAX`].
 const DIAL_PAUSE: Duration = Duration::from_millis(20);
 /// The longest pause between two dials of an address.
-const DIAL_PAUSE_MAX: Duration = Duration::from_secs(2);
+pub(super) const DIAL_PAUSE_MAX: Duration = Duration::from_secs(2);
 const REDIAL: Backoff = Backoff::new(DIAL_PAUSE, DIAL_PAUSE_MAX);
 /// How long an address that a user typed is dialled. It may be wrong.
 const TRY_OUT: Duration = Duration::from_secs(60);

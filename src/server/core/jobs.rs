@@ -30,6 +30,7 @@ pub(crate) struct Jobs {
 pub(crate) struct Reports {
     pub(crate) disk: Option<DiskStatus>,
     pub(crate) disk_use: std::collections::BTreeMap<String, u64>,
+    pub(crate) discarded: Vec<String>,
     pub(crate) bucket: Option<BucketStatus>,
     pub(crate) bucket_owner: Option<Ownership>,
     pub(crate) backup: Option<BackupStatus>,
@@ -50,7 +51,7 @@ impl Jobs {
             Task::TryWriting | Task::TakeOver { .. } => {
                 stores.backups.is_some() || stores.files.is_some()
             }
-            Task::Reach { .. } => true,
+            Task::Reach { .. } | Task::FreeReserve => true,
         };
         if !has_place {
             return Progress::Skipped(Skip::no_place());
@@ -91,7 +92,8 @@ impl Jobs {
         let reports = self.reports.clone();
         Operation {
             disk: reports.disk,
-            disk_use: reports.disk_use.clone(),
+            disk_use: reports.disk_use,
+            discarded: reports.discarded,
             bucket: reports.bucket,
             backup: reports.backup,
             bucket_owner: reports.bucket_owner,

@@ -77,6 +77,16 @@ impl Core {
         step.now >= self.lifecycle.started_at + self.config.timing.detector.server_timeout
     }
 
+    /// Whether servers that this one has forgotten may still dial it. A founder that was rolled back looks like a lone server, and its
+    /// former peers would discard what it acknowledges. Without a key, a server has no peers on other machines.
+    pub(crate) fn awaits_former_peers(&self, step: &Step) -> bool {
+        let is_restart = self.lifecycle.log_at_start.is_some_and(|(_, (_, last))| last > 0);
+        is_restart
+            && self.config.key.is_some()
+            && self.config.recover.is_none()
+            && step.now < self.lifecycle.started_at + super::dials::DIAL_PAUSE_MAX * 3 / 2
+    }
+
     /// Whether clients are accepted.
     pub fn is_ready(&self) -> bool {
         self.lifecycle.is_ready

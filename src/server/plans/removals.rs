@@ -41,12 +41,13 @@ pub(super) fn of_account(name: &Name, servers: &Servers) -> Result<Plan, StartEr
     let mut plan = Plan::default();
     let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
     let mut answer = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls))?;
-    if let Some(meaning) = answer.found.pop()
-        && meaning.messages > 0
-        && meaning.ids.iter().all(|id| **id == **name)
+    let meaning = answer.found.pop().filter(|meaning| meaning.ids.iter().all(|id| **id == **name));
+    // Messages at other sites are not counted here.
+    if let Some(meaning) =
+        meaning.filter(|it| it.messages > 0 || it.was_removed || !it.ids.is_empty())
     {
         plan.lose(format!(
-            "This deletes up to {} of one account for good.",
+            "This deletes up to {} of one account for good, with its reactions and files.",
             counted(meaning.messages, "message")
         ));
     }

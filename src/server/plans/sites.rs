@@ -77,10 +77,12 @@ fn compare(
     let (from, to) = (&old.name, &new.name);
     let is_removal = subjects.contains(&Class::Site.of(from));
     let ends = |name| old.settings.value(name).is_some() && new.settings.value(name).is_none();
-    if ends("backup-to") {
-        plan.ended_backups =
-            old.settings.value("backup-to").map(|place| (place.into(), old.cluster));
-        plan.lose(format!("The site {from} makes backups, and {to} makes none. To keep them, first set backup-to at {to}."));
+    let place =
+        old.settings.chosen_backup_place().filter(|_| new.settings.chosen_backup_place().is_none());
+    if ends("backup-to") || place.is_some() {
+        plan.ended_backups = place.map(|place| (place.into(), old.cluster));
+        let none = if ends("backup-to") { "none" } else { "them only on its own machines" };
+        plan.lose(format!("The site {from} makes backups, and {to} makes {none}. To keep them, first set backup-to at {to}."));
     }
     if ends("smtp-server") && subjects.iter().any(|subject| subject.class != Class::Room) {
         let sentence = format!(

@@ -9,7 +9,7 @@ use crate::client::servers::Servers;
 use crate::domain::content::ancestry::Successor;
 use crate::domain::content::operation::{Original, Ownership};
 use crate::domain::content::plan::Plan;
-use crate::domain::content::settings::{SettingsAnswer, SettingsRequest, Text};
+use crate::domain::content::settings::{PLACES, SettingsAnswer, SettingsRequest, Text};
 use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::plural::counted;
 use crate::domain::{ClusterId, Index};
@@ -57,10 +57,36 @@ pub(super) fn sign_of_life(
     Ok(other.and_then(|id| still_answers(&name_of(chat), (id, Vec::from_iter(addresses)), servers)))
 }
 
-/// The settings that a take-over from `original` enables.
-pub(crate) fn waiting_settings(statuses: &[ClusterStatus], original: ClusterId) -> Wanted {
+/// What a take-over finds of the other chat.
+#[derive(Default)]
+pub(crate) struct Inheritance {
+    /// The settings that it enables.
+    pub(crate) settings: Wanted,
+    backups: BTreeMap<u64, Listed>,
+    /// The backup location that stays disabled, and the one that the restore has read instead.
+    unread: Option<(String, String)>,
+}
+
+/// A restore from a copy of the backup location may be a rehearsal. So the real location and the bucket stay with the `original`.
+pub(crate) fn inheritance(
+    original: ClusterId,
+    servers: &Servers,
+    statuses: &[ClusterStatus],
+) -> Result<Inheritance, StartError> {
     let reports = statuses.iter().flat_map(|status| &status.operation.settings);
-    reports.flat_map(|report| report.inherited_from(original)).collect()
+    let mut settings: Wanted = reports.flat_map(|report| report.inherited_from(original)).collect();
+    let backups = list_backups(original, &settings, servers, statuses)?;
+    let read =
+        find_original(Some(original), statuses).and_then(|it| it.seen.as_ref()?.place.clone());
+    let waiting = settings.get("backup-to").cloned().flatten().map(|Text(place)| place);
+    let unread = waiting.zip(read).filter(|(waiting, read)| {
+        !backups.is_empty() && waiting.trim_end_matches('/') != read.trim_end_matches('/')
+    });
+    if unread.is_none() {
+        return Ok(Inheritance { settings, backups, unread });
+    }
+    settings.retain(|name, _| !PLACES.contains(&&**name));
+    Ok(Inheritance { settings, unread, ..Inheritance::default() })
 }
 
 /// The backups of `chat` that a server would find with these `values`, by the times in their names.
@@ -99,28 +125,46 @@ pub(super) fn plan(chat: Option<ClusterId>, servers: &Servers) -> Result<Plan, S
     let (servers, statuses) = own_cluster(servers)?;
     let (mut plan, name) = (Plan::default(), name_of(chat));
     let other = chat.filter(|id| statuses.iter().all(|status| status.cluster_id != Some(*id)));
-    let waiting = other.map_or_default(|id| waiting_settings(&statuses, id));
-    let backups = match other {
-        Some(id) => list_backups(id, &waiting, &servers, &statuses)?,
-        None => BTreeMap::new(),
+    let inherited = other.map(|id| inheritance(id, &servers, &statuses)).transpose()?;
+    let Inheritance { settings, backups, unread } = inherited.unwrap_or_default();
+    let original = find_original(chat, &statuses);
+    let is_newer = |(ms, listed): &(&u64, &Listed)| {
+        original.is_some_and(|original| is_after_restore(original, **ms, listed))
     };
-    let taken = parts_taken(&statuses, chat, &waiting, backups.len());
+    let newer = backups.iter().filter(is_newer).count() as u64;
+    let is_unread = |(ms, listed): (&u64, &Listed)| {
+        let seen = original
+            .and_then(|original| original.seen.as_ref())
+            .filter(|seen| !seen.backups_ms.contains(ms));
+        listed.ends.zip(seen).is_some_and(|((last_change, _), seen)| last_change > seen.last)
+    };
+    let given_up = if backups.iter().any(is_unread) { 0 } else { backups.len() };
+    let taken = parts_taken(&statuses, chat, &settings, given_up);
     if taken.is_empty() {
-        return Ok(Plan::blocked(format!("this chat has nothing to take over from {name}")));
+        let parent = statuses.iter().find_map(|status| status.operation.ancestry.trial_of());
+        return Ok(Plan::blocked(match parent.filter(|_| chat.is_none()) {
+            Some(id) => format!("name the chat that is gone: roundtable backups take-over {id}"),
+            None => format!("this chat has nothing to take over from {name}"),
+        }));
     }
-    plan.lose(format!("This chat takes over from {name}. It gets: {}.", taken.join("; ")));
+    plan.lose(format!(
+        "This chat replaces {name}, and that is hard to undo. It takes over: {}.",
+        taken.join("; ")
+    ));
+    if let Some((place, read)) = unread {
+        plan.note(format!(
+            "The restore has read {read}, so this chat leaves {place} and the bucket for files alone. If this is no rehearsal, then set backup-to and files-at with roundtable settings."
+        ));
+    }
     if is_successor(chat, &statuses) {
         plan.lose(format!("This chat lacks all that people have written in {name}."));
         return Ok(plan);
     }
-    let Some(original) = find_original(chat, &statuses) else {
+    if original.is_none() {
         plan.lose(format!(
             "No server knows the addresses of {name}, so check yourself that it is gone."
         ));
-        return Ok(plan);
-    };
-    let newer = backups.iter().filter(|(ms, listed)| is_after_restore(original, **ms, listed));
-    let newer = newer.count() as u64;
+    }
     if newer > 0 {
         plan.lose(format!("Beyond what the restore saw, {name} has made {}. It may still run, and this chat lacks its later messages.", counted(newer, "backup")));
     }
@@ -170,7 +214,10 @@ fn parts_taken(
         chat.is_some_and(|id| ancestry.ancestor(id).is_some() && ancestry.turn_against(id) == 0)
     });
     let parts = [
-        (backups > 0, format!("{} (to be deleted on expiry)", counted(backups as u64, "backup"))),
+        (
+            backups > 0,
+            format!("{}, which it deletes when they expire", counted(backups as u64, "backup")),
+        ),
         (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
         (
             has_bucket || waiting.contains_key("files-at"),
@@ -181,7 +228,7 @@ fn parts_taken(
         (waiting.contains_key("push"), "sending push notifications".into()),
         (
             is_unreplaced_ancestor || is_successor(chat, statuses),
-            "the users, because the other chat's servers stop serving if they return".into(),
+            "the users, so the other chat's servers stop serving if they return".into(),
         ),
     ];
     parts.into_iter().filter_map(|(is_taken, part)| is_taken.then_some(part)).collect()
@@ -194,7 +241,7 @@ mod tests {
 
     #[test]
     fn the_log_and_not_the_date_says_whether_a_backup_is_later_than_the_restore() {
-        let seen = Some(SeenCopies { last: 50, backups_ms: [900, 5000].into() });
+        let seen = Some(SeenCopies { last: 50, backups_ms: [900, 5000].into(), place: None });
         let (cluster, addresses) = (ClusterId::default(), [].into());
         let original =
             Original { cluster, addresses, last: 40, restored_ms: 1000, seen, disables_push: true };

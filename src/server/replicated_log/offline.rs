@@ -14,6 +14,8 @@ use crate::domain::content::ancestry::terms::TermEnds;
 use crate::domain::{
     ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
 };
+use crate::server::chat_state::settings::Choices;
+use crate::server::chat_state::upgrade::{OLDEST_SERVED, RulesVersion};
 use crate::server::chat_state::{Change, ReplicatedStorage};
 use crate::server::consensus::founding::disks::Disks;
 use crate::server::consensus::raft::RaftNode;
@@ -101,6 +103,10 @@ pub(crate) struct Restorable {
     stored: Option<Stored>,
     files: NeededFiles,
     terms: TermEnds,
+    node_id: NodeId,
+    rules: RulesVersion,
+    /// The chat's own settings.
+    pub(crate) choices: Choices,
 }
 
 impl Restorable {
@@ -108,13 +114,25 @@ impl Restorable {
     pub(crate) fn rank(&self) -> Option<CopyRank> {
         self.replay.rank(self.terms.clone())
     }
+
+    /// The oldest version that restores the folder.
+    pub(crate) fn oldest_reader(&self) -> &'static str {
+        self.rules.max(OLDEST_SERVED).oldest_reader()
+    }
+
+    /// An id that depends only on the folder's server.
+    pub(crate) fn id_of_server(&self) -> crate::domain::ClusterId {
+        let seed = crc32fast::hash(self.node_id.as_str().as_bytes());
+        crate::domain::ClusterId::draw(&mut fastrand::Rng::with_seed(seed.into()))
+    }
 }
 
 impl Reader for Restorable {
     fn new(node_id: &NodeId, cluster: &ClusterName, design: &str) -> Self {
         let replay = Replay::new(node_id, cluster, design);
         let stored = replay.node.is_some().then(|| Stored::new(node_id, cluster, design));
-        Self { replay, stored, files: NeededFiles::new(), terms: TermEnds::default() }
+        let (files, terms, rules, choices) = Default::default();
+        Self { replay, stored, files, terms, node_id: node_id.clone(), rules, choices }
     }
 
     fn snapshot(&mut self, snapshot: Snapshot) {
@@ -131,6 +149,7 @@ impl Reader for Restorable {
         self.replay.finish()?;
         if let Some(stored) = &self.stored {
             let (_, state) = checked_state(stored, None)?;
+            (self.rules, self.choices) = (state.now.rules, state.settings.choices().clone());
             (self.files, self.terms) = (state.files.needed_files(), state.terms);
         }
         Ok(())
@@ -253,9 +272,15 @@ impl OfflineLog {
         for snapshot in stored.snapshots.iter().rev().map(Some).chain([None]) {
             match Self::replay(stored, snapshot) {
                 Ok(log) if is_early(&log.state) => return log.cut(is_late, &wanted.skip),
-                Ok(_) => {
-                    problem =
-                        Some("its log does not reach back that far; use an older backup".into());
+                Ok(Self { state, .. }) => {
+                    let since = jiff::Timestamp::from_second(
+                        (state.log_time_ms() / 1000 + 1).cast_signed(),
+                    );
+                    problem = Some(format!(
+                        "its log reaches back only to {} (entry {}); use an older backup",
+                        since.unwrap_or_default(),
+                        state.applied()
+                    ));
                 }
                 Err(fault) => _ = problem.get_or_insert(fault),
             }
@@ -277,7 +302,7 @@ impl OfflineLog {
         let rank = replay.rank(state.terms.clone());
         let node = replay
             .node
-            .ok_or("the design ring has no accounts, and its backup is restored by copying it")?;
+            .ok_or("the design ring has no accounts and no order of entries, so its data can only be restored whole")?;
         let mut entries = Vec::new();
         loop {
             let next = state.applied() + 1 + entries.len() as Index;

@@ -13,6 +13,7 @@ use crate::server::{Design, ServerNode};
 use {
     crate::domain::Kind,
     crate::domain::content::{AccountContent, MemberContent, mail::Email},
+    crate::server::chat_state::people::accounts::AccountEntry,
     crate::server::consensus::raft::LeaderPolicy,
     crate::server::replicated_log::LogEngine,
     crate::server::replicated_log::login::by_address,
@@ -64,6 +65,13 @@ impl ServerNode {
     pub fn tune_history(&mut self, block_bytes: usize, cache_bytes: usize) {
         if let Some((engine, _)) = self.parts::<LogEngine>() {
             engine.tune_history(block_bytes, cache_bytes);
+        }
+    }
+
+    /// Sets what a restore to an earlier time must withdraw again. Does nothing in the design `ring`.
+    pub(crate) fn set_withdrawals(&mut self, entries: Vec<AccountEntry>) {
+        if let Some((engine, _)) = self.parts::<LogEngine>() {
+            engine.withdrawals.pending = entries;
         }
     }
 

@@ -87,7 +87,7 @@ impl RoomAge {
         self.age == Duration::MAX
     }
 
-    /// Refuses a list that gives one room two ages. The error continues a sentence that begins with the setting's name.
+    /// Refuses a list that gives one room two ages. The error continues a sentence that begins with the list.
     pub(crate) fn must_agree(list: &[Self]) -> Result<(), String> {
         let mut ages = BTreeMap::new();
         match list
@@ -113,8 +113,11 @@ impl FromStr for RoomAge {
     /// Parses `lobby=7d` or `legal=forever`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (name, age) = text.split_once('=').ok_or("give a room and a time, such as lobby=7d")?;
-        let room_id =
-            input::name::room(name).map_err(|fault| format!("the name {name:?} {fault}"))?;
+        let room_id = match input::trim(name).trim_start_matches('#') {
+            // A room's title is known by this id, too.
+            title if title.contains(' ') => Name::of_old(title),
+            _ => input::name::room(name).map_err(|fault| format!("the name {name:?} {fault}"))?,
+        };
         let is_forever = [FOREVER, "for ever", "everything"].contains(&&*keyword(age));
         let age = if is_forever { Duration::MAX } else { parse_age(age)? };
         Ok(Self { room_id, age })

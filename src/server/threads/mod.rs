@@ -250,6 +250,10 @@ impl ServerNode {
         let failure = running.wait(stop);
         let ended = running.with_node(|node, _| match node.has_diverged() {
             true => StartError::Diverged,
+            // The only voter may have acknowledged entries that nobody else has.
+            false if node.has_old_copy() && node.engine.decides_alone(&node.core) => {
+                StartError::Diverged
+            }
             false if node.has_old_copy() => StartError::OldCopy,
             false => StartError::Other,
         });

@@ -10,6 +10,14 @@ fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
     names.into_iter().map(|name| (name.clone(), fs::read(folder.join(name)).unwrap())).collect()
 }
 
+/// Copies `from` to `to`, in place of an earlier copy.
+fn copy<R: Reader>(from: &Path, to: &Path) -> Result<Verified, String> {
+    files::if_present(fs::remove_dir_all(to)).unwrap();
+    copy_folder::<R>(from, to, None)
+        .map(|(verified, _)| verified)
+        .map_err(|error| error.to_string())
+}
+
 #[test]
 fn a_log_is_copied_while_it_grows_and_loses_old_files() {
     let parent = tempfile::tempdir().unwrap();
@@ -35,11 +43,11 @@ fn a_log_is_copied_while_it_grows_and_loses_old_files() {
             log.close();
         });
         while !server.is_finished() {
-            let copied = back_up::<()>(&from, &to, None).unwrap();
+            let copied = copy::<()>(&from, &to).unwrap();
             assert!(copied.records == 0 || copied.last_ms == Some(7), "{copied:?}");
         }
     });
-    let last = back_up::<()>(&from, &to, None).unwrap();
+    let last = copy::<()>(&from, &to).unwrap();
     assert!((50..3000).contains(&last.records), "{last:?}");
     assert_eq!(contents(&to.join("log")), contents(&from.join("log")));
 
@@ -48,29 +56,20 @@ fn a_log_is_copied_while_it_grows_and_loses_old_files() {
     assert!(check_file_names(&from).unwrap_err().to_string().contains("named like a file"));
     fs::remove_dir(misnamed).unwrap();
 
-    // A server that used the backup may have written other records.
-    let used = DataFolder::open(&to, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
-    assert!(
-        back_up::<()>(&from, &to, None)
-            .unwrap_err()
-            .to_string()
-            .contains("open in another process")
-    );
-    used.count_start().unwrap();
-    drop(used);
-    for (to, problem) in [(&to, "is the data folder of a server"), (&from, "is already open")] {
-        let refused = back_up::<()>(&from, to, None).unwrap_err().to_string();
-        assert!(refused.contains(problem), "{refused}");
-    }
-
-    let to = parent.path().join("second copy");
-    back_up::<()>(&from, &to, None).unwrap();
+    let refusal = |copy: &Path, to: &Path| {
+        let verified = verify::<()>(copy, None).unwrap().0;
+        plain::PlainBackup::continued_by(to, (copy, &verified), None)
+            .err()
+            .map(|error| error.to_string())
+    };
+    assert_eq!(refusal(&from, &to), None);
+    assert!(refusal(&to, &from).unwrap().contains("is the data folder of a server"));
+    let refused = copy_folder::<()>(&from, &to, None).unwrap_err().to_string();
+    assert!(refused.contains("is not empty"), "{refused}");
     let other = parent.path().join("n2");
-    DataFolder::open(&other, &"n2".into(), &"c".into(), "raft", &mut rng).unwrap();
-    assert!(
-        back_up::<()>(&other, &to, None).unwrap_err().to_string().contains("another data folder")
-    );
-    assert!(back_up::<()>(&to.join("log"), &other, None).is_err());
+    let mut folder = DataFolder::open(&other, &"n2".into(), &"c".into(), "raft", &mut rng).unwrap();
+    folder.open_log(&options, |()| OnDamage::Refuse, &mut rng, |_| (), |(), _| ()).unwrap();
+    assert!(refusal(&other, &to).unwrap().contains("another data folder"));
 }
 
 /// Refuses a log with more than three records.
@@ -93,7 +92,7 @@ impl Reader for Short {
 }
 
 #[test]
-fn only_a_verified_copy_that_continues_a_backup_replaces_it() {
+fn a_copy_is_verified_and_has_only_the_files_of_the_log() {
     let parent = tempfile::tempdir().unwrap();
     let (from, to) = (parent.path().join("n1"), parent.path().join("copy"));
     let mut rng = fastrand::Rng::with_seed(7);
@@ -108,25 +107,17 @@ fn only_a_verified_copy_that_continues_a_backup_replaces_it() {
         fs::write(log.join(segment::file_name(number)), lines).unwrap();
     };
     write(1, &["a", "b"]);
-    back_up::<Short>(&from, &to, None).unwrap();
-    let before = contents(&kept);
-    for (senders, problem) in
-        [(&["a", "other", "c"][..], "has more than"), (&["a", "b", "c", "d"], "too long")]
-    {
-        write(1, senders);
-        let refused = back_up::<Short>(&from, &to, None).unwrap_err().to_string();
-        assert!(refused.contains(problem) && !refused.contains("delete"), "{refused}");
-        assert_eq!(contents(&kept), before);
-    }
-    // Files before the first segment are not copied. The previous backup ended between its two renames.
-    fs::rename(&kept, to.join("log.old")).unwrap();
+    copy::<Short>(&from, &to).unwrap();
+    write(1, &["a", "b", "c", "d"]);
+    assert!(copy::<Short>(&from, &to).unwrap_err().contains("too long"));
+    assert!(verify::<()>(&to, None).is_err());
+    // Files before the first segment are not copied.
     write(3, &["c"]);
     fs::write(log.join("00000003.first"), "").unwrap();
     fs::write(log.join("00000001.jsonl"), "x".repeat(1000) + "\n").unwrap();
     fs::create_dir(log.join("00000001.x-bytes")).unwrap();
-    assert_eq!(back_up::<Short>(&from, &to, None).unwrap().records, 1);
+    assert_eq!(copy::<Short>(&from, &to).unwrap().records, 1);
     assert_eq!(contents(&kept).len(), 2);
-    assert!(!to.join("log.old").exists() && !to.join("log.new").exists());
 }
 
 #[test]
@@ -141,39 +132,26 @@ fn a_damaged_copy_is_found() {
     }
     fs::create_dir(from.join("log")).unwrap();
     fs::write(from.join("log/00000001.jsonl"), &lines).unwrap();
-    assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 3);
+    assert_eq!(copy::<()>(&from, &to).unwrap().records, 3);
     // An unfinished line of a running server is no damage, and stays.
     let unfinished = [&lines[..], b"{\"crc"].concat();
     fs::write(from.join("log/00000001.jsonl"), &unfinished).unwrap();
     assert_eq!(verify::<()>(&from, None).unwrap().0.records, 3);
     assert_eq!(fs::read(from.join("log/00000001.jsonl")).unwrap(), unfinished);
-    // The backup stays as it is when the log is cut, damaged or gone.
+    assert_eq!(copy::<()>(&from, &to).unwrap().records, 3);
+    // A plain backup stays when the log is cut.
     let first = lines.split_inclusive(|byte| *byte == b'\n').next().unwrap();
     let path = from.join("log/00000001.jsonl");
-    for (changed, problem) in [(first, "has more than"), (&lines[1..], "line 1: ")] {
-        fs::write(&path, changed).unwrap();
-        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains(problem));
-    }
-    let next = from.join("log/00000002.jsonl");
-    fs::write(&path, first).and_then(|()| fs::write(&next, "")).unwrap();
-    assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("has more than"));
-    fs::remove_file(&next).unwrap();
-    // After a crash the server writes another line in place of the unfinished one.
-    fs::write(&path, [&lines[..], b"{\"crc\":\"zz"].concat()).unwrap();
-    back_up::<()>(&from, &to, None).unwrap();
-    lines.extend(first.to_vec());
-    fs::write(&path, &lines).unwrap();
-    assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 4);
+    fs::write(&path, first).unwrap();
+    let shorter = verify::<()>(&from, None).unwrap().0;
+    let refused = plain::PlainBackup::continued_by(&to, (&from, &shorter), None).err().unwrap();
+    assert!(refused.to_string().contains("has more than"));
+    fs::write(&path, &lines[1..]).unwrap();
+    let refused = copy::<()>(&from, &to).unwrap_err();
+    assert!(refused.contains("n1/log/00000001.jsonl") && refused.contains("line 1: "), "{refused}");
     fs::remove_file(&path).unwrap();
-    assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no segment"));
+    assert!(copy::<()>(&from, &to).unwrap_err().contains("no segment"));
     let empty = ["jsonl", "first"].map(|kind| from.join(format!("log/00000099.{kind}")));
     empty.iter().for_each(|path| fs::write(path, "").unwrap());
-    assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no record"));
-    empty.iter().for_each(|path| fs::remove_file(path).unwrap());
-    assert_eq!(verify::<()>(&to, None).unwrap().0.records, 4);
-    fs::write(&path, &lines).unwrap();
-    lines[12] ^= 1;
-    fs::write(to.join("log/00000001.jsonl"), &lines).unwrap();
-    let error = back_up::<()>(&from, &to, None).unwrap_err().to_string();
-    assert!(error.contains("line 1: ") && error.contains("delete this backup"), "{error}");
+    assert!(copy::<()>(&from, &to).unwrap_err().contains("no record"));
 }

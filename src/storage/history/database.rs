@@ -99,6 +99,12 @@ impl Database {
         attempt()
     }
 
+    /// Fails unless the system can read all of the file in `folder`.
+    pub(super) fn check_readable(folder: &Path) -> Result<(), StoreError> {
+        io::copy(&mut files::read(&folder.join(FILE))?, &mut io::sink())?;
+        Ok(())
+    }
+
     /// Opens the file in `folder`, which must exist. Undoes the transaction that a crash has interrupted, if the file can be written.
     pub fn open(folder: &Path) -> Result<Self, StoreError> {
         Self::open_file(&folder.join(FILE), OpenFlags::SQLITE_OPEN_READ_WRITE)
@@ -139,18 +145,6 @@ impl Database {
         let db = open();
         fs::remove_dir_all(&temporary)?;
         db
-    }
-
-    /// Removes the damaged files that were set aside in `folder`, and an unfinished copy.
-    pub(super) fn remove_leftovers(folder: &Path) -> io::Result<()> {
-        let aside = format!("{FILE}.damaged-");
-        for file in fs::read_dir(folder)? {
-            let name = file?.file_name();
-            if name.to_str().is_some_and(|it| it.starts_with(&aside) || it.starts_with(COPY)) {
-                fs::remove_file(folder.join(name))?;
-            }
-        }
-        Ok(())
     }
 
     fn open_file(path: &Path, flags: OpenFlags) -> Result<Self, StoreError> {

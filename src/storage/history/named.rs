@@ -20,8 +20,6 @@ use crate::storage::snapshot::Snapshot;
 
 /// The size of one transaction of a copy, in bytes. An interrupted copy keeps the earlier ones.
 const WRITTEN_BYTES: usize = 4 << 20;
-/// The most blocks that are removed in one transaction, whose journal needs as much space as they do.
-const REMOVED_MAX: usize = 256;
 
 /// The blocks that some snapshots name, and the store that must have them.
 #[derive(Debug)]
@@ -127,20 +125,6 @@ impl NamedBlocks {
         }
         db.write(&batch).map(Ok)
     }
-
-    /// Removes all other blocks from the store of the data folder `to`, so that no file has any of their bytes.
-    pub(in crate::storage) fn remove_others(&self, to: &Path) -> Result<(), StartError> {
-        let (folder, kept) = (to.join(HISTORY), BTreeSet::from_iter(&self.ids));
-        if matches!(Database::exists(&folder), Ok(false)) {
-            return Ok(());
-        }
-        change(to, |db| {
-            let mut others = db.ids()?;
-            others.retain(|id| !kept.contains(id));
-            others.chunks(REMOVED_MAX).try_for_each(|ids| db.remove(ids))?;
-            Ok(Database::remove_leftovers(&folder)?)
-        })
-    }
 }
 
 /// Does `work` in the store of the data folder `to`, which no server uses. Repeats it in a new file if that one is damaged.
@@ -217,14 +201,19 @@ impl BlockSource for FolderSource {
 
     fn require(&self, id: BlockId) -> Result<Block, StartError> {
         let remedy = if self.is_backup {
-            "back up to this folder again, which replaces it, or use another backup"
+            "make a new backup, or use another one"
         } else {
             "its server fetches it from the others within a day, or soon after a restart; \
              a lone server needs a backup, or --repair to go on without those messages"
         };
         let lost =
             || format!("the block {id} of old messages is missing, damaged or changed; {remedy}");
-        let problem = match self.read(id) {
+        let mut read = self.read(id);
+        // SQLite reports some errors of the system as damage.
+        if read.as_ref().is_err_and(StoreError::is_damage) {
+            read = Database::check_readable(&self.folder).and_then(|()| self.read(id));
+        }
+        let problem = match read {
             Ok(Some(block)) => return Ok(block),
             Ok(None) => lost(),
             Err(StoreError::Io(error)) if error.kind() == ErrorKind::NotFound => lost(),

@@ -66,6 +66,8 @@ struct Request<'a> {
     query: &'a [(&'a str, &'a str)],
     /// Its name is in lower case.
     header: Option<(&'a str, &'a str)>,
+    /// Whether it must fail if the object exists.
+    is_new: bool,
     body: &'a [u8],
     /// About how long the answer is.
     answer_bytes: u64,
@@ -133,6 +135,9 @@ impl Bucket {
     ) -> Result<Response<Body>, ureq::Error> {
         let (credentials, mut query) = (self.credentials.current(), request.query.to_vec());
         query.sort_unstable();
+        // In the order of their names.
+        let headers =
+            request.header.into_iter().chain(request.is_new.then_some(("if-none-match", "*")));
         let url = rusty_s3::signing::sign(
             &SystemTime::now().try_into().unwrap_or_default(),
             method,
@@ -144,10 +149,10 @@ impl Bucket {
             SIGNED_FOR_S,
             query.into_iter(),
             // A gateway in front of the store may drop the range.
-            request.header.into_iter().filter(|(name, _)| *name != "range"),
+            headers.clone().filter(|(name, _)| *name != "range"),
         );
         let mut head = http::Request::builder().method(method.to_str()).uri(url.as_str());
-        if let Some((name, value)) = request.header {
+        for (name, value) in headers {
             head = head.header(name, value);
         }
         let timeout = request.timeout.unwrap_or(self.timeout);
@@ -191,6 +196,17 @@ impl fmt::Display for Bucket {
 impl Objects for Bucket {
     fn put(&self, name: &str, size: u64, source: &mut dyn Read) -> io::Result<()> {
         self.upload(name, size, source)
+    }
+
+    fn put_new(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        let put = |is_new| self.put_body(Request { is_new, body: bytes, ..Request::of(name) });
+        match put(true) {
+            // The object exists, or another client is writing it.
+            Ok(_) | Err(Failure { status: Some(409 | 412), .. }) => Ok(()),
+            // This store has no conditional writes.
+            Err(Failure { status: Some(400 | 501), .. }) => Ok(put(false).map(drop)?),
+            Err(failure) => Err(failure.into()),
+        }
     }
 
     fn size(&self, name: &str) -> io::Result<Option<u64>> {

@@ -5,10 +5,10 @@ use std::fmt;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::DirBuilderExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::Objects;
-use crate::storage::files::{find, if_present, options, read};
+use crate::storage::files::{create, find, give_to_owner_of_folder, if_present, options, read};
 use crate::storage::uploads::Uploads;
 
 /// Each object is a file below this path, which only its owner can read.
@@ -21,16 +21,33 @@ impl fmt::Display for Folder {
     }
 }
 
+impl Folder {
+    /// Creates `folder`, which is this one or lies in it. What root creates within it belongs to its owner.
+    fn create(&self, folder: &Path) -> io::Result<()> {
+        let within = folder.ancestors().take_while(|path| *path != self.0 && !path.is_dir());
+        let missing: Vec<&Path> = within.collect();
+        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        missing
+            .into_iter()
+            .rev()
+            .try_for_each(|path| give_to_owner_of_folder(&options().read(true).open(path)?, path))
+    }
+}
+
 impl Objects for Folder {
     fn put(&self, name: &str, size: u64, source: &mut dyn Read) -> io::Result<()> {
         // The log may be on the same disk.
         if size > Uploads::at(self.0.clone()).free_bytes() {
-            return Err(ErrorKind::StorageFull.into());
+            return Err(io::Error::new(
+                ErrorKind::StorageFull,
+                "no space: a backup leaves the last 256 MiB of a disk free",
+            ));
         }
         let path = self.0.join(name);
         let parent = path.parent().unwrap_or(&self.0);
-        DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
+        self.create(parent)?;
         let mut part = tempfile::NamedTempFile::new_in(parent)?;
+        give_to_owner_of_folder(part.as_file(), &path)?;
         if io::copy(&mut source.take(size), &mut part)? < size {
             return Err(ErrorKind::UnexpectedEof.into());
         }
@@ -74,8 +91,8 @@ impl Objects for Folder {
     }
 
     fn lock_file(&self) -> io::Result<Option<File>> {
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.0)?;
-        options().append(true).create(true).open(self.0.join("backups.lock")).map(Some)
+        self.create(&self.0)?;
+        create(options().append(true).create(true), &self.0.join("backups.lock")).map(Some)
     }
 
     fn is_shared(&self) -> bool {

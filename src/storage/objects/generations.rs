@@ -1,4 +1,4 @@
-//! The generations of automatic backups: their names, and how one is written and read.
+//! The generations of backups: their names, and how one is written and read.
 //!
 //! ```text
 //!   backups/CLUSTER/data/GENERATION/log/00000001.jsonl.0     a verified copy of a data folder, in pieces
@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A cluster changes only what is below its own id, or below one that it replaces. So an empty cluster that starts after a disaster, or a
-//! trial of a restore, cannot push out the backups of the real one.
+//! rehearsal, cannot push out the backups of the real one.
 //!
 //! Version 0.4 wrote format 1, in plain text. Format 2 is [encrypted](cipher).
 
@@ -27,7 +27,7 @@ use super::folder::Folder;
 use super::{FILES, Objects, name_of};
 use crate::domain::{ClusterId, Key};
 use crate::storage::files;
-use crate::storage::uploads::{FileId, Uploads};
+use crate::storage::uploads::{FileId, Uploads, hash_of};
 
 mod addresses;
 pub(crate) mod chats;
@@ -248,6 +248,16 @@ impl Backups {
             }
         }
         Ok(manifest)
+    }
+
+    /// The stored size of the shared file `id`, if the place has it with the right hash. Reads all of it.
+    pub(crate) fn size_if_sound(&self, of: &Generation, id: FileId) -> io::Result<Option<u64>> {
+        let read =
+            |(size, file)| Ok((hash_of(file, |_| Ok(()))? == id.1).then(|| encrypted_size(size)));
+        match self.open(of, &self.name_of(of, id)).and_then(read) {
+            Err(error) if error.kind() == ErrorKind::InvalidData => Ok(None),
+            read => read,
+        }
     }
 
     /// Copies the shared file `id` to the folder `to`, and checks its hash.

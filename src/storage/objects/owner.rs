@@ -17,6 +17,12 @@ pub(crate) fn read(bucket: &dyn Objects) -> io::Result<Option<ClusterId>> {
     Ok(String::from_utf8_lossy(&bytes).trim().parse().ok())
 }
 
+/// Makes `owner` the owner of a bucket that has none. Of two clusters that do so at once, one succeeds; [`read`] says which.
+pub(crate) fn claim(bucket: &dyn Objects, owner: ClusterId) -> io::Result<()> {
+    bucket.put_new(OWNER, format!("{owner}\n").as_bytes())
+}
+
+/// Replaces the owner.
 pub(crate) fn write(bucket: &dyn Objects, owner: ClusterId) -> io::Result<()> {
     let line = format!("{owner}\n");
     bucket.put(OWNER, line.len() as u64, &mut line.as_bytes())

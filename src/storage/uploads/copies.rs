@@ -12,21 +12,14 @@ use crate::storage::recovery::unusable;
 const NAMED_MAX: usize = 10;
 
 impl Uploads {
-    /// Copies the `wanted` files that `to` lacks, or has with other bytes. Leaves out those that are damaged here. Returns all `wanted`
-    /// files that are sound in `to` then. A file that cannot be read is an error.
-    pub(crate) fn copy_to(
-        &self,
-        to: &Self,
-        wanted: impl Fn(&FileId) -> bool,
-    ) -> Result<BTreeSet<FileId>, StartError> {
-        let mut sound = BTreeSet::new();
-        for id in self.listed()?.union(&to.listed()?).copied().filter(wanted) {
-            sound.extend(self.copy_one(id, to)?.then_some(id));
-        }
-        Ok(sound)
+    /// Gives each file a second name in the new folder `to`.
+    pub(crate) fn link_to(&self, to: &Self) -> io::Result<()> {
+        crate::storage::files::create_folder(&to.0)?;
+        let link = |id| std::fs::hard_link(self.path_of(id), to.path_of(id));
+        self.list()?.into_iter().try_for_each(link)
     }
 
-    /// The same for the file `id`. Returns whether it is sound in `to` then.
+    /// Copies the file `id`, unless it is damaged here, or sound in `to`. Returns whether it is sound in `to` then.
     pub(crate) fn copy_one(&self, id: FileId, to: &Self) -> Result<bool, StartError> {
         let copy = || -> io::Result<_> {
             let mut file = self.open(id)?;
@@ -39,14 +32,6 @@ impl Uploads {
             }
             Some(Err(error)) => Err(unusable(&to.0, "write", error)),
         }
-    }
-
-    /// Removes from this backup what neither its `source` has, nor its state needs.
-    pub(crate) fn prune(&self, source: &Self, needed: &NeededFiles) -> Result<(), StartError> {
-        let (own, kept) = (self.listed()?, source.listed()?);
-        let mut others = own.difference(&kept).filter(|id| !needed.contains_key(*id));
-        let removed = others.try_for_each(|id| self.remove(*id)).and_then(|()| self.remove_parts());
-        removed.map_err(|error| unusable(&self.0, "clean", error))
     }
 
     /// Fails unless each `needed` file of a message `is_sound`. The error names them, and ends with `remedy`.

@@ -106,7 +106,9 @@ impl Player {
         let text = format!("probe {} end", model.count);
         self.ask("CHAT", CONVERSATION, text.clone().into())?;
         model.unmailed.insert(text, time.now_ms);
-        model.unmailed.retain(|_, written_ms| time.must_keep(*written_ms));
+        model.unmailed.retain(|_, written_ms| {
+            time.must_keep(*written_ms) && !time.was_misled_since(*written_ms)
+        });
         match time
             .steady_timers()
             .map(|window| [window.start, window.end].map(|ms| model.covers(ms)))

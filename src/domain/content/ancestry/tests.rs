@@ -53,9 +53,13 @@ fn only_a_take_over_stops_the_old_chat_also_after_a_further_recovery() {
     let mut first = founded(1);
     let mut trial = restored(&first, 2, (1, 10));
     assert_eq!(meet(&mut first, &trial), None);
-    assert_eq!(meet(&mut first, &recovered(&trial, 3, (2, 20))), None, "it replaces the trial");
+    assert_eq!(meet(&mut first, &recovered(&trial, 3, (2, 20))), None, "it replaces the rehearsal");
     trial.take_over(id(1));
-    assert_eq!(meet(&mut first, &restored(&trial, 4, (2, 20))), None, "a trial of the successor");
+    assert_eq!(
+        meet(&mut first, &restored(&trial, 4, (2, 20))),
+        None,
+        "a rehearsal of the successor"
+    );
 
     let mut third = recovered(&trial, 5, (2, 20));
     assert_eq!(meet(&mut first, &third), Some(id(5)));

@@ -43,6 +43,7 @@ pub(crate) mod logins;
 mod moving;
 pub(crate) mod ways_in;
 mod webhooks;
+mod withdrawn;
 
 /// The most tokens of an account. Those that have expired do not count.
 const TOKENS_MAX: usize = 100;

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Mirrors may have more of a room than its restored or new home. So the home first copies from them, and only then decides again.
-//! A restored site waits for an operator, because it may be a trial beside the real one. A site that such a copy has replaced becomes
+//! A restored site waits for an operator, because it may be a rehearsal beside the real one. A site that such a copy has replaced becomes
 //! `Restored`, too, so that it acknowledges no message that the others would never get.
 
 use std::sync::Arc;

@@ -25,7 +25,7 @@ use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::{Change, Denial, Overview};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
-use crate::server::replicated_log::upkeep::retention;
+use crate::server::replicated_log::upkeep::retention::Policy;
 
 /// The most facts of a page.
 const PAGE_FACTS: usize = 2000;
@@ -183,7 +183,7 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
     let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
     let end = if later.is_empty() { Overview(storage).end_of_survey() } else { Survey::default() };
     Survey {
-        ages: retention::ages(engine, core),
+        ages: Policy::current(engine, core).ages(),
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.settings.file_bytes_max),
         ..end

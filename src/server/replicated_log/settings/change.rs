@@ -1,17 +1,18 @@
 //! SETTINGS: an operator reads the settings, checks a change, or makes it. A change is always checked first.
 
+use super::table::{tidy, turned_off};
+use super::word_list::{self, WORD_LISTS};
 use super::{
-    Rules, choices, cluster_of, consequences, follow, keepers, overruled, push, report, room_list,
-    values_of,
+    Rules, choices, cluster_of, consequences, follow, overruled, push, report, room_list, values_of,
 };
 use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::content::plan::Intent;
-use crate::domain::content::settings::WORDS_FOR_NONE;
 use crate::domain::content::settings::{
     Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
-    is_of_one_chat, is_of_provider, is_of_stores, is_secret,
+    is_of_one_chat, is_of_provider, is_of_stores,
 };
 use crate::domain::input::{keyword, trim};
+use crate::domain::plural::counted;
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
 use crate::server::chat_state::retention::end_by_setting;
@@ -20,7 +21,7 @@ use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
-use crate::server::replicated_log::upkeep::retention::{count_dropped, spares_imported};
+use crate::server::replicated_log::upkeep::retention::Policy;
 use crate::server::step::Step;
 
 /// The size of the values for logins together, in bytes. They are in a site's record, which has to fit into a request.
@@ -69,7 +70,7 @@ impl Tried {
     }
 }
 
-const SPARES_IMPORTED: &str = "Some older messages stay for now: retain counts their age from their import, or from their copy to this site. To delete them by their original time, set retain-room for their rooms.";
+const SPARES_IMPORTED: &str = "Some older messages stay for now: their age counts from their import, or from their copy to this site.";
 
 fn refusal(msg: &Message, reason: String) -> RequestError {
     RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
@@ -96,7 +97,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     follow(engine, core, step);
     let mut checked = Checked { version: engine.storage.settings.version(), ..Checked::default() };
     let refuse = |reason| refusal(msg, reason);
-    let chosen = choose(engine, core, request, &asked, &mut checked.doubts).map_err(refuse)?;
+    let chosen = choose(engine, core, request, &asked, &mut checked).map_err(refuse)?;
     let mut all = choices(engine);
     all.extend(chosen.clone());
     let values = values_of(all, cluster_of(engine, core));
@@ -111,24 +112,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         if let Some(from) =
             asked.count_from.filter(|_| RETENTION.iter().any(|it| chosen.contains_key(*it)))
         {
-            let [old, new] =
-                [&engine.services.settings.values, &values].map(|it| keepers(engine, core, it));
-            let brought = &engine.storage.settings.retentions;
-            let (now_ms, mut remaining) = (engine.clocks.earliest_ms(step), brought.clone());
-            for (name, Text(value)) in
-                chosen.iter().filter_map(|(name, choice)| Some((name, choice.text.as_ref()?)))
-            {
-                end_by_setting(&mut remaining, name, value);
-            }
-            (checked.deletes, checked.count_from) = count_dropped(
-                &engine.storage,
-                [(&old, brought), (&new, &remaining)],
-                &from,
-                now_ms,
-            );
-            if chosen.contains_key("retain") && spares_imported(&engine.storage, &new, now_ms) {
-                checked.notes.push(SPARES_IMPORTED.into());
-            }
+            count_deletions(engine, core, (&chosen, &values), (&from, step), &mut checked);
         }
         request.reply(core, &SettingsAnswer::Checked(checked));
         return Ok(());
@@ -142,6 +126,31 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         SettingsEntry { version: asked.version.unwrap_or(checked.version), choices: chosen };
     let request = Request { session, ..request };
     engine.submit_change(core, request, session, request.entry(&entry))
+}
+
+/// Notes in `checked` what retention would delete after the `chosen` change to these `values`, in some rooms `from` this name on.
+fn count_deletions(
+    engine: &LogEngine,
+    core: &Core,
+    (chosen, values): (&Choices, &Values),
+    (from, step): (&str, &Step),
+    checked: &mut Checked,
+) {
+    let mut remaining = engine.storage.settings.retentions.clone();
+    for (name, choice) in chosen {
+        choice.text.iter().for_each(|Text(value)| end_by_setting(&mut remaining, name, value));
+    }
+    let old = Policy::current(engine, core);
+    let new = Policy::planned(engine, core, values, &remaining);
+    let now_ms = engine.clocks.earliest_ms(step);
+    (checked.deletes, checked.count_from) = old.count_dropped(&new, from, now_ms);
+    if let count @ 1.. = old.count_shortened_moved(&new) {
+        let rooms = counted(count, "room");
+        checked
+            .doubts
+            .push(format!("This shortens the retention that {rooms} had at another site."));
+    }
+    checked.notes.extend(new.spares_imported(now_ms).then(|| SPARES_IMPORTED.into()));
 }
 
 /// The original of this restored chat, if `asked` is the step of `backups take-over` that enables all inherited settings.
@@ -165,62 +174,53 @@ fn choose(
     core: &Core,
     request: Request,
     asked: &SettingsRequest,
-    doubts: &mut Vec<String>,
+    checked: &mut Checked,
 ) -> Result<Choices, String> {
     let (known, rows) = (choices(engine), engine.services.settings.rows(core));
     let now_ms = engine.clocks.corrected(request.step).wall_ms;
-    let mut chosen = Choices::new();
+    let (mut chosen, settings) = (Choices::new(), &engine.services.settings);
+    let present = settings.effective(core, &settings.values);
+    // The groups of one provider mean nothing at another.
+    let has_new_provider = asked.values.get("oidc-issuer").is_some_and(|issuer| {
+        issuer.as_ref().map(|Text(issuer)| trim(issuer))
+            != present.get("oidc-issuer").map(|text| &*text.0)
+    });
     for (name, typed) in &asked.values {
         let Some([_, _, default]) = rows.iter().find(|[known, ..]| known == name) else {
             return Err(format!(
                 "the chat has no setting {name:?}; roundtable settings lists them"
             ));
         };
-        let typed =
-            typed.as_ref().map(|Text(typed)| turned_off(name, default, typed).unwrap_or(typed));
-        let text = typed.map(|typed| match &**name {
-            "retain-room"
-                if keyword(typed) != NONE && !trim(typed).is_empty() && asked.of.is_none() =>
-            {
-                tidy(core, name, &room_list::changed(engine, core, request, typed, doubts)?)
-            }
-            _ => tidy(core, name, typed),
-        });
-        let text = text.transpose()?;
+        let read = |Text(typed): &Text| {
+            let is_by_item = asked.of.is_none()
+                && !trim(typed).is_empty()
+                && keyword(typed) != NONE
+                && turned_off(name, default, typed).is_none();
+            let whole = match &**name {
+                "retain-room" if is_by_item => {
+                    room_list::changed(engine, core, request, typed, &mut checked.doubts)?
+                }
+                list if is_by_item && WORD_LISTS.contains(&list) => {
+                    let old =
+                        present.get(name).filter(|_| !(has_new_provider && is_of_provider(name)));
+                    let old = old.map_or(NONE, |text| &*text.0);
+                    word_list::changed(name, (old, typed), &mut checked.notes)?
+                }
+                _ => typed.clone(),
+            };
+            let outside = |text: &str| {
+                let outside = core.settings.outside.as_ref();
+                outside.map_or(Ok(text.into()), |outside| outside.tidy(name, text))
+            };
+            tidy((name, default), &whole, outside).map(Text)
+        };
+        let text = typed.as_ref().map(read).transpose()?;
         let is_place = is_of_one_chat(name) && text.as_ref().is_some_and(|it| it.0 != NONE);
         let of = asked.of.or(engine.log.cluster_id().filter(|_| is_place));
         let stamp = known.get(name).map_or(0, |it| it.stamp + 1).max(now_ms);
         chosen.insert(name.clone(), Choice { stamp, text, of });
     }
     Ok(chosen)
-}
-
-/// The value that turns the setting `name` off, if `typed` asks for that. Most such settings are off by `default`.
-fn turned_off<'a>(name: &str, default: &'a str, typed: &str) -> Option<&'a str> {
-    let off = match name {
-        "guests" | "passwords" | "push" => "no",
-        "retain" | "registration" => default,
-        _ if default == NONE => NONE,
-        _ => return None,
-    };
-    // A secret arrives as the text of its file.
-    let asks = !is_secret(name) && WORDS_FOR_NONE.contains(&&*keyword(typed));
-    asks.then_some(off)
-}
-
-/// The value `typed` in its usual spelling.
-fn tidy(core: &Core, name: &str, typed: &str) -> Result<Text, String> {
-    let typed = if keyword(typed) == NONE { NONE } else { trim(typed) };
-    if typed.is_empty() || !is_secret(name) && typed.contains(char::is_control) {
-        return Err(format!("{name} needs a value on one line; to turn it off, give {NONE}"));
-    }
-    let mut rules = Rules::default();
-    let text =
-        rules.set(name, typed).and_then(|()| match (rules.text(name), &core.settings.outside) {
-            (None, Some(outside)) => outside.tidy(name, typed),
-            (text, _) => Ok(text.unwrap_or_default()),
-        });
-    text.map(Text).map_err(|problem| format!("{name} {typed:?}: {problem}"))
 }
 
 /// Notes in `checked` what would change on this server if the chat had these `values`.
@@ -250,6 +250,15 @@ fn compare(
         return Err("a chat with sites takes no guests".into());
     }
     consequences::add(&old, &new, checked)?;
+    let is_local = |[name, _, default]: &[String; 3]| {
+        name == "backup-to"
+            && default != NONE
+            && new[name].0 == *default
+            && ![NONE, default].contains(&&*old[name].0)
+    };
+    if settings.rows(core).iter().any(is_local) {
+        checked.doubts.push("This ends the backups to the present place. Each server then backs up only to its own machine.".into());
+    }
     let known = overruled::reasons(engine, core, &settings.values);
     for (name, reason) in overruled::reasons(engine, core, values) {
         // The command's table shows that for the settings that it names.

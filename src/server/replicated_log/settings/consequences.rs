@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Rules;
+use super::{Rules, word_list};
 use crate::domain::content::login::Passwords;
 use crate::domain::content::settings::{Checked, NONE, Values};
 use crate::domain::plural::counted;
@@ -26,7 +26,7 @@ enum Consequence {
 }
 
 /// The names in a row are separated by spaces.
-const TABLE: [(&str, Consequence); 15] = [
+const TABLE: [(&str, Consequence); 16] = [
     ("retain retain-room", Consequence::Counted),
     ("files-at s3-endpoint backup-every", Consequence::Tried),
     ("backup-to", Consequence::Loss(ends_backups)),
@@ -35,7 +35,8 @@ const TABLE: [(&str, Consequence); 15] = [
     ("guests", Consequence::Named(admits_guests)),
     ("registration", Consequence::Named(opens_registration)),
     ("oidc-groups oidc-domains", Consequence::Named(widens_sign_on)),
-    ("chat-url push push-contact previews-except erase-within file-cache", Consequence::Harmless),
+    ("previews-except", Consequence::Loss(exposes_hosts)),
+    ("chat-url push push-contact erase-within file-cache", Consequence::Harmless),
     ("accounts-max rooms-max rooms-per-user request-share", Consequence::Harmless),
     ("bytes-per-day file-bytes-max file-quota", Consequence::Harmless),
     ("s3-credentials s3-region s3-addressing", Consequence::Harmless),
@@ -86,6 +87,17 @@ fn ends_longer_retention(old: &Values, new: &Values) -> Option<String> {
     })
 }
 
+fn exposes_hosts(old: &Values, new: &Values) -> Option<String> {
+    let [old, new] = [old, new].map(|all| value(all, "previews-except").unwrap_or(NONE));
+    let count = word_list::count_removed("previews-except", old, new) as u64;
+    (count > 0).then(|| {
+        format!(
+            "Previews can then show pages that previews-except hides with {}.",
+            counted(count, "item")
+        )
+    })
+}
+
 fn ends_backups(_: &Values, new: &Values) -> Option<String> {
     value(new, "backup-to").is_none().then(|| "This ends the automatic backups.".into())
 }
@@ -123,16 +135,11 @@ fn widens_sign_on(_: &Values, new: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::settings::{Text, is_of_provider, is_of_stores};
+    use crate::domain::content::settings::Text;
 
     #[test]
     fn each_setting_has_a_row() {
-        let program = crate::cli::args::definition();
-        let flags = program.find_subcommand("server").unwrap().get_arguments();
-        let outside = flags
-            .filter_map(clap::Arg::get_long)
-            .filter(|name| is_of_provider(name) || is_of_stores(name));
-        for name in outside.chain(Rules::default().texts().into_iter().map(|(name, _)| name)) {
+        for name in &crate::config::chat::names() {
             assert!(row_of(name).is_some(), "{name}");
         }
     }

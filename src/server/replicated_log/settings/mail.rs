@@ -1,4 +1,4 @@
-//! The settings for mail. Only the chat has them, and no machine: a flag would also let the trial of a restore send.
+//! The settings for mail. Only the chat has them, and no machine: a flag would also let a rehearsal send.
 
 use std::net::IpAddr;
 use std::time::Duration;

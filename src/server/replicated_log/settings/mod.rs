@@ -27,8 +27,10 @@ mod consequences;
 mod mail;
 mod overruled;
 pub(crate) mod push;
-pub(crate) mod room_list;
+mod room_list;
 mod rules;
+pub(crate) mod table;
+mod word_list;
 
 pub(super) use change::HANDLER;
 pub(crate) use change::{Trial, Tried};
@@ -127,6 +129,9 @@ pub(crate) fn may_be_outdated(engine: &LogEngine, end: Index) -> bool {
     end.saturating_sub(applied) > SEARCHED_MAX || (applied + 1..=end).any(may_change)
 }
 
+/// The flag by which a server tells the others that its `backup-to` may be only a default.
+const LOCAL_BACKUPS: &str = "local-backups";
+
 /// The server `id` has connected, perhaps with other flags than before.
 pub(super) fn meet(engine: &mut LogEngine, core: &Core, id: &NodeId, step: &Step) {
     let settings = &mut engine.services.settings;
@@ -137,7 +142,13 @@ pub(super) fn meet(engine: &mut LogEngine, core: &Core, id: &NodeId, step: &Step
             || name == "backup-to"
             || RETENTION.contains(&&**name) && own != default
     });
-    let own: Values = limits.map(|[name, own, _]| (name, Text(own))).collect();
+    let mut own = Values::new();
+    for [name, value, default] in limits {
+        if name == "backup-to" && default != NONE {
+            own.insert(LOCAL_BACKUPS.into(), Text(default));
+        }
+        own.insert(name, Text(value));
+    }
     if !own.is_empty() {
         let msg = Message::of(Kind::Settings, core.server_id.as_str());
         step.cm.send_to_node(id, &msg.with_content(&own));
@@ -151,7 +162,13 @@ pub(super) fn keepers(engine: &LogEngine, core: &Core, values: &Values) -> Vec<R
     let others = members.voters.iter().chain(learners).filter(|id| **id != core.server_id);
     let others =
         others.map(|id| settings.heard.get(id).into_iter().fold(Rules::default(), Rules::with));
-    others.chain([settings.own(core)]).map(|rules| rules.with(values)).collect()
+    let mut all: Vec<Rules> =
+        others.chain([settings.own(core)]).map(|own| own.with(values)).collect();
+    // `settings set` stores ids. A machine's flag has what was typed.
+    for rules in all.iter_mut().filter(|_| !values.contains_key("retain-room")) {
+        room_list::resolve_titles(engine, core, rules);
+    }
+    all
 }
 
 /// The greatest `--backup-keep` of the other voters that back up to the same place. 0 if the chat has a value of its own.
@@ -171,8 +188,9 @@ pub(crate) fn backups_kept_by_others(engine: &LogEngine, core: &Core) -> usize {
 /// Whether the chat or this machine has had a `backup-to`, which neither an operator's `none` nor another machine's flag replaces.
 fn expects_backups(engine: &LogEngine) -> bool {
     let chosen = engine.storage.settings.choices().get("backup-to");
-    let mut of_others =
-        engine.services.settings.heard.values().filter_map(|flags| flags.get("backup-to"));
+    let mut of_others = engine.services.settings.heard.values().filter_map(|flags| {
+        flags.get("backup-to").filter(|place| flags.get(LOCAL_BACKUPS) != Some(place))
+    });
     chosen.map_or_else(
         || engine.log.membership.has_had_backups() && of_others.all(|place| place.0 == NONE),
         |choice| choice.text.as_ref().is_none_or(|text| text.0 != NONE),
@@ -217,8 +235,13 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
         && rows.iter().any(|it| it.source == Source::Machine && RETENTION.contains(&&*it.name));
     let mut unheard = engine.log.voters();
     unheard.retain(|id| needs_others && *id != core.server_id && !settings.heard.contains_key(id));
-    let has_lost_backups = expects_backups(engine)
-        && rows.iter().any(|row| row.name == "backup-to" && row.value == NONE);
+    // The machine's local folder replaces a place only if an operator has unset that.
+    let choice = engine.storage.settings.choices().get("backup-to");
+    let is_unset = choice.is_some_and(|choice| choice.text.is_none());
+    let is_lost = |row: &Row| {
+        row.name == "backup-to" && row.source == Source::Default && (row.value == NONE || !is_unset)
+    };
+    let has_lost_backups = expects_backups(engine) && rows.iter().any(is_lost);
     Report {
         has_lost_backups,
         moved_retentions: engine.storage.settings.retentions.len() as u64,
@@ -234,7 +257,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
             .cloned()
             .chain(Rules::ignored(&settings.values))
             .chain(settings.mail(core).err())
-            .chain(room_list::fault(engine, core))
+            .chain(engine.retention_fault(core))
             .collect(),
         unheard,
         mail: super::services::mail::status(engine, core).map(Box::new),
@@ -244,7 +267,7 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
 /// The [`report`] for a status, without the defaults.
 pub(super) fn describe(engine: &LogEngine, core: &Core) -> Option<Report> {
     let mut report = core.settings.outside.is_some().then(|| report(engine, core))?;
-    report.rows.retain(|it| it.source != Source::Default || it.waits.is_some());
+    report.rows.retain(|it| it.is_chosen() || it.waits.is_some());
     Some(report)
 }
 
@@ -273,11 +296,11 @@ impl InForce {
         given.map(|[name, own, _]| (name, Text(own))).collect()
     }
 
-    /// The chat-wide flags that this machine has been given, without secrets.
+    /// The chat-wide flags that this machine has been given, without secrets, and the rooms that a restore must spare.
     pub(crate) fn chat_wide_flags(&self, core: &Core) -> Values {
         let mut rows = self.rows(core);
         rows.retain(|[name, own, default]| {
-            own != default && is_chat_wide_flag(name) && !is_secret(name)
+            own != default && (is_chat_wide_flag(name) || name == "retain-room") && !is_secret(name)
         });
         rows.into_iter().map(|[name, own, _]| (name, Text(own))).collect()
     }

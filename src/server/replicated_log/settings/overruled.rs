@@ -29,13 +29,11 @@ pub(super) fn reasons(
     reasons
 }
 
-/// A site deletes what a room's home has deleted, so only the home can keep a room longer.
+/// The retention of a room's home holds at all sites.
 fn mirrored_room(engine: &LogEngine, rules: &Rules) -> Option<String> {
-    rules.protected_rooms().find_map(|named| {
+    rules.retain_rooms.iter().find_map(|named| {
         let (room_id, home) = (&named.room_id, sites::other_home(engine, &named.room_id)?);
-        Some(format!(
-            "the home of {room_id} is the site {home}, whose retention counts if it is shorter"
-        ))
+        Some(format!("the home of {room_id} is the site {home}, whose retention applies"))
     })
 }
 

@@ -1,6 +1,4 @@
 //! The setting `retain-room` is a list, and changes by item: `standup=7d` leaves `legal=forever` alone, and `legal=default` removes it.
-//!
-//! Promise: while the list protects a room that does not exist, `retain` deletes nothing. The operator may have meant another room.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -42,7 +40,13 @@ pub(super) fn changed(
                 );
                 room.to_string()
             }
-            [id] => id.clone(),
+            [id] => {
+                let home = sites::other_home(engine, id).filter(|_| !is_removal);
+                doubts.extend(home.map(|home| {
+                    format!("The home of {:?} is the site {home}, whose retention applies. Set retain-room there.", trim(room))
+                }));
+                id.clone()
+            }
             ids => {
                 return Err(format!("{room:?} fits several rooms: {}; rename one", ids.join(", ")));
             }
@@ -78,26 +82,17 @@ fn in_force(all: &[Rules]) -> BTreeMap<Name, Duration> {
     ages
 }
 
-/// A room that one of `all` members spares from its `retain`, and that does not exist.
-pub(crate) fn unknown_room<'a>(
-    engine: &LogEngine,
-    core: &Core,
-    all: &'a [Rules],
-) -> Option<&'a str> {
-    let mut spared = all.iter().flat_map(Rules::spared_rooms);
-    spared.find(|room_id| {
-        !exists(engine, core, room_id) && sites::other_home(engine, room_id).is_none()
-    })
-}
-
-/// Why `retain` deletes nothing now, if this server's rules are the cause.
-pub(super) fn fault(engine: &LogEngine, core: &Core) -> Option<String> {
-    let settings = &engine.services.settings;
-    let own = [settings.own(core).with(&settings.values)];
-    unknown_room(engine, core, &own).map(|room_id| {
-        format!(
-            "retain deletes nothing, because retain-room protects {room_id}, and no room has that id; \
-             set retain-room {room_id}=default, and set it for the room that you mean"
-        )
-    })
+/// Lets each item of `rules` mean the room that has its name as a title. If another room has that id, a protection covers both.
+pub(super) fn resolve_titles(engine: &LogEngine, core: &Core, rules: &mut Rules) {
+    for mut named in rules.retain_rooms.clone() {
+        let titled = engine.storage.rooms.mistaken_for(&named.room_id);
+        let Some(Ok(titled)) = titled.map(|room_id| room_id.parse::<Name>()) else { continue };
+        if !exists(engine, core, &named.room_id) {
+            rules.retain_rooms.retain(|other| *other != named);
+        } else if titled == named.room_id || !rules.spares(&named.room_id) {
+            continue;
+        }
+        named.room_id = titled;
+        rules.retain_rooms.push(named);
+    }
 }

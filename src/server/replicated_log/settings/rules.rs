@@ -1,35 +1,33 @@
-//! The settings that the node itself follows, as values and as text. Those of its threads are [outside](crate::server::settings::Outside).
+//! The values of the settings that the node itself follows. The [table](super::table) reads and writes them as text.
 
 use std::time::Duration;
 
 use super::mail::MailRules;
-use crate::domain::checked::NUMBER_MAX;
+use super::table::SETTINGS;
 use crate::domain::content::login::Passwords;
 use crate::domain::content::mail::MailSettings;
-use crate::domain::content::settings::{NONE, Values};
+use crate::domain::content::settings::Values;
 use crate::domain::excluded::Excluded;
-use crate::domain::input::address::{contact, web_url};
-use crate::domain::input::{count, keyword, size, trim, yes_or_no};
 use crate::server::core::Core;
 use crate::server::settings::{
-    Admission, ClientLimits, ERASE_WITHIN, FILE_BYTES_MAX, FILE_QUOTA, Retain, RoomAge, parse_age,
+    Admission, ClientLimits, ERASE_WITHIN, FILE_BYTES_MAX, FILE_QUOTA, Retain, RoomAge,
 };
 
 /// See the module.
 #[derive(Clone, Debug)]
 pub(crate) struct Rules {
-    pub(super) takes_guests: bool,
-    is_registration_open: bool,
+    pub(crate) takes_guests: bool,
+    pub(crate) is_registration_open: bool,
     pub(super) passwords: Passwords,
     pub(crate) retain: Retain,
     pub(crate) retain_rooms: Vec<RoomAge>,
-    erase_within: Duration,
-    limits: ClientLimits,
-    file_bytes_max: u64,
-    file_quota: u64,
-    chat_url: Option<String>,
-    push_contact: Option<String>,
-    sends_pushes: bool,
+    pub(crate) erase_within: Duration,
+    pub(crate) limits: ClientLimits,
+    pub(super) file_bytes_max: u64,
+    pub(super) file_quota: u64,
+    pub(crate) chat_url: Option<String>,
+    pub(super) push_contact: Option<String>,
+    pub(super) sends_pushes: bool,
     pub(super) previews_except: Excluded,
     mail: MailRules,
 }
@@ -55,11 +53,6 @@ impl Default for Rules {
     }
 }
 
-fn at_least<T: TryFrom<u64>>(least: u64, number: u64) -> Result<T, String> {
-    let fitting = T::try_from(number).ok().filter(|_| (least..=NUMBER_MAX).contains(&number));
-    fitting.ok_or_else(|| format!("is too {}", if number < least { "small" } else { "large" }))
-}
-
 impl Rules {
     /// Those that `core` follows now. Only its rule for guests is always that of the machine, which other servers are told.
     pub(super) fn of(Core { config, settings, .. }: &Core) -> Self {
@@ -81,7 +74,7 @@ impl Rules {
         }
     }
 
-    pub(super) fn install(self, Core { config, settings, .. }: &mut Core) {
+    pub(crate) fn install(self, Core { config, settings, .. }: &mut Core) {
         (config.retain, config.retain_rooms) = (self.retain, self.retain_rooms);
         (config.erase_within, config.limits) = (self.erase_within, self.limits);
         (settings.is_registration_open, settings.passwords) =
@@ -91,7 +84,7 @@ impl Rules {
     }
 
     /// With `values`, except those that this version [ignores](Self::ignored).
-    pub(super) fn with(mut self, values: &Values) -> Self {
+    pub(crate) fn with(mut self, values: &Values) -> Self {
         values.iter().for_each(|(name, text)| _ = self.set(name, &text.0));
         self
     }
@@ -106,83 +99,24 @@ impl Rules {
     }
 
     /// Ignores a `name` that is none of these. The error continues a sentence that begins with `text`.
-    pub(super) fn set(&mut self, name: &str, text: &str) -> Result<(), String> {
-        let (limits, given) = (&mut self.limits, Some(text).filter(|it| *it != NONE));
-        match name {
-            "chat-url" => self.chat_url = given.map(web_url).transpose()?,
-            "push-contact" => self.push_contact = given.map(contact).transpose()?,
-            "push" => self.sends_pushes = yes_or_no(text)?,
-            "previews-except" => self.previews_except = given.unwrap_or_default().parse()?,
-            "guests" => self.takes_guests = yes_or_no(text)?,
-            "registration" => match &*keyword(text) {
-                how @ ("open" | "closed") => self.is_registration_open = how == "open",
-                _ => return Err("is neither open nor closed".into()),
-            },
-            "passwords" => {
-                let word = yes_or_no(text)
-                    .map_or_else(|_| keyword(text), |yes| if yes { "yes" } else { "no" }.into());
-                self.passwords = word.parse().or(Err("is none of: yes, no, with-code"))?;
-            }
-            "retain" => self.retain = text.parse()?,
-            "retain-room" => {
-                let items = given.unwrap_or_default().split(',').filter(|it| !trim(it).is_empty());
-                self.retain_rooms = items.map(str::parse).collect::<Result<_, _>>()?;
-            }
-            "erase-within" => self.erase_within = parse_age(text)?,
-            "accounts-max" => limits.accounts_max = at_least(0, count(text)?)?,
-            "rooms-max" => limits.rooms_max = at_least(1, count(text)?)?,
-            "rooms-per-user" => limits.rooms_per_user = at_least(1, count(text)?)?,
-            "request-share" => {
-                limits.request_share = at_least(1, count(text.trim_end_matches('%'))?)?;
-            }
-            "bytes-per-day" => limits.bytes_per_day = at_least(1, size(text)?)?,
-            "file-bytes-max" => self.file_bytes_max = at_least(0, size(text)?)?,
-            "file-quota" => self.file_quota = at_least(0, size(text)?)?,
-            _ => self.mail.set(name, text)?,
+    pub(crate) fn set(&mut self, name: &str, text: &str) -> Result<(), String> {
+        match SETTINGS.iter().find(|setting| setting.name == name) {
+            Some(setting) => (setting.set)(self, text),
+            None => self.mail.set(name, text),
         }
-        Ok(())
     }
 
     /// The name and the text of each. Equal values have equal texts.
     pub(crate) fn texts(&self) -> Vec<(&'static str, String)> {
-        let (bytes, age) = (|it| Retain::Bytes(it).to_string(), |it| Retain::Age(it).to_string());
-        let or_none = |text: Option<String>| text.unwrap_or_else(|| NONE.into());
-        let mut rooms: Vec<_> = self.retain_rooms.iter().map(RoomAge::text).collect();
-        rooms.sort();
-        [
-            ("chat-url", or_none(self.chat_url.clone())),
-            ("push-contact", or_none(self.push_contact.clone())),
-            ("guests", if self.takes_guests { "yes" } else { "no" }.into()),
-            ("registration", if self.is_registration_open { "open" } else { "closed" }.into()),
-            ("passwords", self.passwords.to_string()),
-            ("retain", self.retain.to_string()),
-            ("retain-room", or_none((!rooms.is_empty()).then(|| rooms.join(",")))),
-            ("erase-within", age(self.erase_within)),
-            ("accounts-max", self.limits.accounts_max.to_string()),
-            ("rooms-max", self.limits.rooms_max.to_string()),
-            ("rooms-per-user", self.limits.rooms_per_user.to_string()),
-            ("request-share", self.limits.request_share.to_string()),
-            ("bytes-per-day", bytes(self.limits.bytes_per_day)),
-            ("file-bytes-max", bytes(self.file_bytes_max)),
-            ("file-quota", bytes(self.file_quota)),
-            ("push", if self.sends_pushes { "yes" } else { "no" }.into()),
-            (
-                "previews-except",
-                or_none(
-                    (!self.previews_except.is_empty()).then(|| self.previews_except.to_string()),
-                ),
-            ),
-        ]
-        .into_iter()
-        .chain(self.mail.texts())
-        .collect()
+        let of_table = SETTINGS.iter().map(|setting| (setting.name, (setting.text)(self)));
+        of_table.chain(self.mail.texts()).collect()
     }
 
     pub(super) fn mail(self) -> Result<Option<MailSettings>, String> {
         self.mail.complete(self.chat_url)
     }
 
-    pub(super) fn text(&self, name: &str) -> Option<String> {
+    pub(crate) fn text(&self, name: &str) -> Option<String> {
         self.texts().into_iter().find(|it| it.0 == name).map(|it| it.1)
     }
 

@@ -21,9 +21,8 @@ use crate::server::chat_state::sites::directory::{Class, Directory};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Untold};
 use crate::server::core::Core;
-use crate::server::replicated_log::settings::keepers;
 use crate::server::replicated_log::upkeep::is_due;
-use crate::server::replicated_log::upkeep::retention::retention_of;
+use crate::server::replicated_log::upkeep::retention::Policy;
 use crate::server::step::Step;
 
 /// How often offers are sent, and missing things are asked for.
@@ -53,9 +52,9 @@ impl Context<'_> {
     }
 
     /// What this site's own settings keep of a room.
-    pub(super) fn retention_by_settings(&self) -> impl Fn(&str) -> Retention + use<> {
-        let all = keepers(self.engine, self.core, &self.engine.services.settings.values);
-        move |room_id| retention_of(&all, room_id)
+    pub(super) fn retention_by_settings(&self) -> impl Fn(&str) -> Retention {
+        let policy = Policy::current(self.engine, self.core);
+        move |room_id| policy.by_settings(room_id)
     }
 
     pub(super) fn may_propose(&self) -> bool {

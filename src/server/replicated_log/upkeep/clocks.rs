@@ -15,14 +15,14 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::LogEngine;
-use super::retention::count_old_messages;
+use super::retention::Policy;
 use super::service::ServiceReport;
 use crate::domain::content::Heartbeat;
 use crate::domain::content::operation::ClockJump;
 use crate::domain::timestamp::{AHEAD_MS_MAX, is_jump};
 use crate::domain::{Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::jumps::{CONFIRMATION_ID, LONG_WAIT_MS, SHORT_WAIT_MS};
+use crate::server::chat_state::jumps::{CONFIRMATION_ID, DATE_ID, SHORT_WAIT_MS};
 use crate::server::core::Core;
 use crate::server::core::time_sync::TimeSync;
 use crate::server::step::Step;
@@ -76,6 +76,8 @@ pub(crate) struct Clocks {
     confirmed: Option<Reading>,
     /// Whether a time server has answered since the last jump.
     is_synchronised: bool,
+    /// The last reading of this server's clock that a time server has confirmed.
+    dated: Option<Reading>,
 }
 
 impl Clocks {
@@ -92,6 +94,9 @@ impl Clocks {
             self.jumped_at = Some(step.now);
         }
         self.is_synchronised = time_sync.answered_at().is_some_and(|at| Some(at) >= self.jumped_at);
+        if self.is_synchronised {
+            self.dated = Some(reading);
+        }
         let fits_log =
             storage.jumps.unconfirmed().is_empty() && !is_jump(storage.log_time_ms(), step.wall_ms);
         if self.is_synchronised || fits_log || self.confirm(step) {
@@ -103,6 +108,7 @@ impl Clocks {
     #[cfg(any(test, fuzzing))]
     pub(crate) fn synchronise(&mut self, ms: u64, now: Instant) {
         self.confirmed = Some(Reading { ms, at: now });
+        self.dated = self.confirmed;
     }
 
     fn fresh(&self, now: Instant) -> impl Iterator<Item = (Reading, bool)> {
@@ -156,11 +162,14 @@ impl LogEngine {
     pub(super) fn keep_time(&mut self, core: &Core, step: &Step) {
         let noop = || Message::of(Kind::Noop, core.server_id.as_str());
         let has_jumped = !self.storage.jumps.unconfirmed().is_empty();
-        if has_jumped
-            && self.storage.applied() >= self.upkeep.confirmed
-            && self.clocks.confirm(step)
-        {
-            let appended = self.appender().append_own(noop().with_id(CONFIRMATION_ID), step);
+        let knows_date = || self.clocks.dated.is_some_and(|reading| reading.agrees_with(step));
+        let id = if has_jumped {
+            self.clocks.confirm(step).then_some(CONFIRMATION_ID)
+        } else {
+            (!self.storage.jumps.undated().is_empty() && knows_date()).then_some(DATE_ID)
+        };
+        if let Some(id) = id.filter(|_| self.storage.applied() >= self.upkeep.confirmed) {
+            let appended = self.appender().append_own(noop().with_id(id), step);
             self.upkeep.confirmed = appended.unwrap_or(0);
         }
         let mut appender = self.appender();
@@ -169,14 +178,17 @@ impl LogEngine {
         }
     }
 
-    /// The last jump that is not confirmed, and what waits.
+    /// The last jump that is not confirmed, and what waits. After its wait, a jump counts only while it keeps old messages.
     pub(crate) fn clock_jump(&self, core: &Core) -> Option<ClockJump> {
-        let (jumps, time_ms) = (self.storage.jumps.unconfirmed(), self.storage.log_time_ms());
-        let last = jumps.last()?;
-        let last_ahead = jumps.iter().rfind(|jump| jump.former_ms < time_ms);
-        let left_ms =
-            |wait_ms: u64| last_ahead.map_or(0, |jump| wait_ms.saturating_sub(jump.waited_ms));
-        let (deletion_waits_ms, timers_wait_ms) = (left_ms(LONG_WAIT_MS), left_ms(SHORT_WAIT_MS));
+        let (jumps, time_ms) = (&self.storage.jumps, self.storage.log_time_ms());
+        let last = jumps.unconfirmed().last().or(jumps.undated().last())?;
+        let old_messages = Policy::current(self, core).count_held_by_clock();
+        if jumps.unconfirmed().is_empty() && old_messages == 0 {
+            return None;
+        }
+        let last_ahead = jumps.unconfirmed().iter().rfind(|jump| jump.former_ms < time_ms);
+        let timers_wait_ms =
+            last_ahead.map_or(0, |jump| SHORT_WAIT_MS.saturating_sub(jump.waited_ms));
         let marks = &self.storage.marks;
         let timers = marks.due_accounts(time_ms).flat_map(|user| marks.timers(user));
         let due_timers = timers.filter(|timer| timers_wait_ms > 0 && timer.at <= time_ms).count();
@@ -184,8 +196,7 @@ impl LogEngine {
             server: last.server.clone(),
             time_ms,
             former_ms: last.former_ms,
-            deletion_waits_ms,
-            old_messages: if deletion_waits_ms > 0 { count_old_messages(self, core) } else { 0 },
+            old_messages,
             timers_wait_ms,
             due_timers: due_timers as u64,
         })

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use crate::domain::content::ancestry::LogEnd;
 use crate::domain::content::machines::Machines;
+use crate::domain::content::operation::Original;
 use crate::domain::content::settings::Values;
 use crate::domain::{Address, NodeId, ServerState};
 use crate::server::consensus::LogReplica;
@@ -95,6 +96,9 @@ pub(super) fn follow_cluster(
     let Some(id) = log.cluster_id() else { return };
     let (lineage, recorded) = (&mut core.cluster.lineage, log.membership.recorded_lineage());
     lineage.belong_to(id, recovered_end);
+    if let Some(Original { cluster, seen: Some(seen), .. }) = &core.cluster.original {
+        lineage.ancestry.note_seen(*cluster, seen.last);
+    }
     // Like the record of the machines, other news waits until a leader has admitted the folder.
     let is_urgent = core.config.recover.is_some() || lineage.successor() != recorded.successor();
     if (is_urgent || log.leader().is_some()) && step.log.takes_more() {

@@ -7,6 +7,7 @@
 //! | [`parking`] | moves the ends of quiet rooms to the store |
 //! | [`timers`] | sends reminders and later messages |
 //! | [`old_rules`], [`trial`] | brings an old chat up to the served rules; begins and ends the trial of an upgrade |
+//! | [`withdrawals`] | after a restore to an earlier time, revokes what was revoked since |
 //! | [`machines`] | records the members' addresses and the chat's lineage, and dials the members after a restart |
 //! | [`clocks`], [`copies`], [`cut_off`] | what the heartbeats of others reveal: a wrong clock, a changed log, a leader out of reach |
 
@@ -24,8 +25,8 @@ use super::{LogEngine, settings};
 use crate::domain::refusal_text::no_majority;
 use crate::domain::{Index, NodeId, RequestError, Term};
 use crate::server::ServerState;
+use crate::server::chat_state::Decoded;
 use crate::server::chat_state::Overview;
-use crate::server::chat_state::{Decoded, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
@@ -46,6 +47,7 @@ pub(super) mod retention;
 pub(super) mod service;
 mod timers;
 pub(super) mod trial;
+pub(super) mod withdrawals;
 
 /// Waits shorter than this are not logged, because servers start one after the other.
 const WAIT_TOLD_AFTER: Duration = Duration::from_secs(2);
@@ -132,7 +134,7 @@ impl LogEngine {
         }
         count_founders(&mut self.log, core, step);
         note_signs_of_life(&mut self.log, core, step);
-        check_ready(&self.storage, &self.log, core, step);
+        check_ready(self, core, step);
         part_when_removed(&self.log, core, step);
         forget_removed(&self.log, core);
         // In the tick, `--recover` founds a new cluster, and removes the members of the former one.
@@ -169,11 +171,15 @@ impl LogEngine {
         self.end_expired_sessions(core, step);
         self.sweep_sessions(core, step);
         if let Some(since) = step.now.checked_sub(WAIT_MAX) {
-            let reason = "the message has no place yet: no majority can be reached";
             for conn in self.forwards.waiting_since(since) {
-                let error =
-                    RequestError::NotReady { message_id: String::new(), reason: reason.into() };
-                core.refuse(conn, error.saying(no_majority()), step);
+                let message_id = String::new();
+                if let Some(reason) = step.log.fault() {
+                    core.refuse(conn, RequestError::StorageFull { message_id, reason }, step);
+                } else {
+                    let reason = "no majority can be reached".into();
+                    let error = RequestError::NotReady { message_id, reason };
+                    core.refuse(conn, error.saying(no_majority()), step);
+                }
             }
             self.forwards.drop_late_changes(since, NOBODY);
         }
@@ -185,6 +191,7 @@ impl LogEngine {
             return self.leave_old_rules(core, step);
         }
         self.keep_time(core, step);
+        self.withdraw(core, step);
         self.keep_trial(core, step);
         settings::push::append_missing_choice(self, core, step);
         if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
@@ -225,10 +232,11 @@ impl LogEngine {
         core.follow_leader(now.0.as_ref(), now.1.as_ref(), step);
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
+        self.withdrawals.appended = 0;
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
         (self.upkeep.trial_entry, self.upkeep.last_forget, self.upkeep.old_rules) =
             Default::default();
-        check_ready(&self.storage, &self.log, core, step);
+        check_ready(self, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
         // Clients' messages that waited for a leader.
@@ -264,7 +272,8 @@ pub(crate) fn note_cluster(log: &LogReplica, core: &mut Core) {
 }
 
 /// Accepts clients once this server can serve them.
-fn check_ready(storage: &ReplicatedStorage, log: &LogReplica, core: &mut Core, step: &Step) {
+fn check_ready(engine: &LogEngine, core: &mut Core, step: &Step) {
+    let LogEngine { storage, log, .. } = engine;
     // Clients are told the log time, so it must be known first.
     let is_replaced = core.successor().is_some() || core.claimant().is_some();
     let can_serve =
@@ -272,6 +281,8 @@ fn check_ready(storage: &ReplicatedStorage, log: &LogReplica, core: &mut Core, s
     let mut others = log.voters().into_iter().filter(|id| *id != core.server_id);
     let is_alone = others.next().is_none() && core.servers.is_empty();
     let leader = log.leader().or_else(|| log.reads_alone().then(|| core.server_id.clone()));
+    let may_be_rolled_back = is_alone && core.awaits_former_peers(step);
+    let can_serve = can_serve && !may_be_rolled_back && !engine.awaits_withdrawals();
     core.note_ready(leader.as_ref(), can_serve, is_alone, step);
 }
 

@@ -135,7 +135,7 @@ impl LogEngine {
         }
     }
 
-    /// The log time, or the time before a jump while deleting by age waits.
+    /// The log time, or the time before a jump until its long wait is over.
     fn safe_ms(&self) -> u64 {
         Overview(&self.storage).safe_ms(self.storage.log_time_ms(), LONG_WAIT_MS)
     }

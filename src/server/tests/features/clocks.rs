@@ -194,7 +194,7 @@ fn a_message_under_next_years_date_keeps_no_message_young() {
 }
 
 #[test]
-fn after_a_jump_timers_wait_for_minutes_and_retention_for_a_day_also_across_a_restart() {
+fn after_a_jump_timers_wait_for_minutes_and_retention_for_the_date_also_across_a_restart() {
     let mut chat = Chat::new(&["n1"], false);
     chat.say("older");
     chat.schedule("later", TODAY_MS + 20 * DAY_MS);
@@ -206,9 +206,32 @@ fn after_a_jump_timers_wait_for_minutes_and_retention_for_a_day_also_across_a_re
     assert_eq!(chat.texts(), ["old", "older"]);
     chat.run(DAY_MS - 60 * MINUTE_MS);
     assert_eq!(chat.texts(), ["old", "older", "later"]);
-    chat.run(60 * MINUTE_MS);
+    chat.run(120 * MINUTE_MS);
+    chat.restart_at(chat.clock_ms);
+    assert_eq!(chat.texts().len(), 3);
+    assert!(chat.jump().unwrap().old_messages >= 2);
+    chat.ask_as_operator(json!({"confirmed_ms": chat.clock_ms}));
+    chat.cluster.advance(2000);
     assert_eq!((chat.texts(), chat.jump()), (vec!["later".into()], None));
     assert_eq!(chat.trail()[0], "deleted 2 old messages by retention");
+}
+
+#[test]
+fn without_a_confirmed_date_messages_age_by_running_time() {
+    let mut chat = Chat::new(&["n1"], false);
+    chat.cluster.nodes.values_mut().for_each(|server| {
+        server.node.config.retain = Retain::Age(Duration::from_millis(2 * DAY_MS));
+    });
+    chat.run(DAY_MS / 2);
+    chat.clock_ms += 10 * YEAR_MS;
+    chat.cluster.set_wall_unconfirmed(chat.clock_ms);
+    chat.say("new");
+    chat.run(DAY_MS * 5 / 4);
+    assert_eq!(chat.texts(), ["old", "new"]);
+    chat.run(DAY_MS / 2);
+    assert_eq!(chat.texts(), ["new"]);
+    chat.run(DAY_MS / 2);
+    assert_eq!((chat.texts().len(), chat.jump()), (0, None));
 }
 
 #[test]

@@ -5,6 +5,8 @@ use serde_json::json;
 use super::features::listed;
 use super::people::{Person, orders_for};
 use super::world::World;
+use crate::domain::{Kind, Message};
+use crate::server::replicated_log::LogEngine;
 use crate::server::settings::Retain;
 
 #[test]
@@ -246,12 +248,34 @@ fn a_new_account_gets_no_conversation_of_an_earlier_namesake() {
 }
 
 #[test]
-fn a_mirror_that_retains_less_passes_on_no_gap() {
+fn the_retention_of_a_home_holds_at_a_site_that_retains_less() {
+    let mut world = World::team(1, 0);
+    world.sites[1].nodes.values_mut().for_each(|it| {
+        it.node.config.retain = Retain::Bytes(2000);
+        it.node.config.retain_rooms = vec!["lobby=1s".parse().unwrap()];
+    });
+    world.enter("bob", "own");
+    for room in ["lobby", "own"] {
+        (0..30).for_each(|number| world.say("bob", room, &format!("text {number}")));
+    }
+    world.advance(5000);
+    assert_eq!(world.texts(1, "lobby").len(), 31);
+    assert!(world.texts(1, "own").len() < 20);
+}
+
+#[test]
+fn a_mirror_that_has_dropped_messages_passes_on_no_gap() {
     let mut world = World::team(1, 0);
     world.cut_off(2);
     world.advance(5000);
-    world.sites[1].nodes.values_mut().for_each(|it| it.node.config.retain = Retain::Bytes(2000));
     (0..30).for_each(|number| world.say("bob", "lobby", &format!("text {number}")));
+    // The retention of version 0.9 did that.
+    let forget = json!({"up_to": world.index(1, "lobby", "text 19"), "until_ms": 0});
+    world.sites[1].step(&"s1n1".into(), |node, step| {
+        let (engine, _) = node.parts::<LogEngine>().unwrap();
+        engine.appender().append_own(Message::of(Kind::Forget, "s1n1").with_content(&forget), step)
+    });
+    world.until("it has dropped them", |it| it.texts(1, "lobby").len() == 10);
     world.cuts.clear();
     world.cut_off(0);
     world.advance(5000);

@@ -17,11 +17,13 @@ use super::Reach;
 use super::orders::now_ms;
 use super::usage;
 use crate::domain::Index;
-use crate::domain::content::operation::DiskStatus;
+use crate::domain::content::operation::{DiskStatus, Progress, Task};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
 use crate::server::replicated_log::period_ms;
 use crate::storage::uploads::FileId;
+use crate::storage::uploads::Uploads;
+use crate::storage::{discarded, original, reserve};
 
 /// How often it looks for uploads and at the free space, unless it is woken.
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,6 +33,8 @@ pub(super) const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) const REST_FACTOR: u32 = 50;
 /// Each day it reads the files whose number has that day's remainder.
 const CHECK_DAYS: u64 = 30;
+/// How long a freed reserve is left to the log.
+const RESERVE_PAUSE: Duration = Duration::from_hours(1);
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 /// The most files that are read from the state at once, because the node is locked meanwhile.
 pub(super) const READ_MAX: usize = 4096;
@@ -39,9 +43,12 @@ impl FileService<'_> {
     /// The body of `files`.
     pub(super) fn keep(&self, woken: &Receiver<()>) {
         let (mut checked_day, mut sweep_at) = (None, Instant::now());
-        let mut measure_at = Instant::now();
+        let (mut measure_at, mut reserve_at) = (Instant::now(), Instant::now());
         while !self.in_use.is_stopped() {
             self.tell_space(&mut measure_at);
+            if let Err(error) = self.look_after_folder(&mut reserve_at) {
+                log::debug!("cannot look after the data folder: {error}");
+            }
             self.fetch_uploads();
             if Instant::now() >= sweep_at {
                 let rest = self.sweep(&mut checked_day).unwrap_or_else(|error| {
@@ -55,6 +62,29 @@ impl FileService<'_> {
                 recv(self.in_use.stopped()) -> _ => {}
                 default(LOOK_INTERVAL) => {}
             }
+        }
+    }
+
+    /// Reports discarded logs, removes applied withdrawals, and keeps a [reserve] while the disk fills, but none before `reserve_at`.
+    fn look_after_folder(&self, reserve_at: &mut Instant) -> io::Result<()> {
+        let data = self.folder.data_folder();
+        if let Some(order) = self.next_order(|task| *task == Task::FreeReserve) {
+            *reserve_at = Instant::now() + RESERVE_PAUSE;
+            let freed = reserve::remove(data).map(|()| Progress::Done(String::new()));
+            self.answer(&order, freed.unwrap_or_else(|error| Progress::Failed(error.to_string())));
+        }
+        let names = discarded::names(data)?;
+        self.shell.update_reports(|reports| reports.discarded = names);
+        if self.look(|engine, _| engine.withdrawals.pending.is_empty()) {
+            original::remove_withdrawals(data)?;
+        }
+        let disk = Uploads::at(data.into()).space();
+        match disk.filter(|[free, size]| {
+            DiskStatus { free_mib: free >> 20, size_mib: size >> 20 }.is_filling()
+        }) {
+            Some([free, _]) if Instant::now() >= *reserve_at => reserve::create(data, free),
+            Some(_) => Ok(()),
+            None => reserve::remove(data),
         }
     }
 

@@ -28,7 +28,7 @@ impl FileService<'_> {
         let mut look_at = Instant::now();
         while self.in_use.wait(ORDER_INTERVAL) {
             if let Some(order) =
-                self.next_order(|it| !matches!(it, Task::BackUp { .. } | Task::Reach { .. }))
+                self.next_order(|it| matches!(it, Task::TakeOver { .. } | Task::TryWriting))
             {
                 let done = match order.task {
                     Task::TakeOver { from } => self.take_over(plan, from),
@@ -71,10 +71,16 @@ impl FileService<'_> {
         for old in replaced {
             let chats = backups.chats()?;
             if chats.generations.contains_key(&old) && !chats.records_take_over_from(old) {
-                backups.replace(own, old, now_ms())?;
+                self.replace(backups, own, old)?;
             }
         }
         Ok(())
+    }
+
+    /// See [`Backups::replace`].
+    fn replace(&self, backups: &Backups, own: ClusterId, old: ClusterId) -> io::Result<usize> {
+        let seen = self.look(|_, core| core.cluster.lineage.ancestry.ancestor(old)?.seen);
+        backups.replace(own, (old, seen), now_ms())
     }
 
     fn note_other_chats(&self, plan: &BackupPlan, own: ClusterId) -> io::Result<()> {
@@ -142,12 +148,12 @@ impl FileService<'_> {
         if let Some((plan, old)) = plan.zip(from) {
             let backups = self.backups_in(plan);
             if !backups.of_cluster(old)?.is_empty() {
-                backups.replace(own, old, now_ms())?;
-                taken.push(format!(
-                    "the backups of {old} in {}, which it deletes after {}",
-                    plan.to,
-                    Retain::Age(plan.reach())
-                ));
+                taken.push(if self.replace(&backups, own, old)? == 0 {
+                    let reach = Retain::Age(plan.reach());
+                    format!("the backups of {old} in {}, which it deletes after {reach}", plan.to)
+                } else {
+                    format!("{}, but leaves the backups of {old} there, because the restore has not read the latest", plan.to)
+                });
             }
             self.note_other_chats(plan, own)?;
         }

@@ -57,7 +57,7 @@ fn a_copy_resumes_and_reads_only_what_it_lacks() {
 }
 
 #[test]
-fn a_damaged_copy_is_mended_and_keeps_no_damaged_file() {
+fn a_damaged_copy_is_mended() {
     let (from, all) = (tempfile::tempdir().unwrap(), blocks(20));
     store(from.path()).write(&all).unwrap();
     // The header, the roots of table and index, and blocks.
@@ -72,9 +72,6 @@ fn a_damaged_copy_is_mended_and_keeps_no_damaged_file() {
         assert!(refused.contains("missing, damaged or changed"), "at {offset}: {refused}");
         source.copy_to(to).unwrap();
         named(to, &all).check().unwrap();
-        named(from.path(), &all[..1]).remove_others(to).unwrap();
-        assert_eq!(store(to).ids().unwrap(), [all[0].id()]);
-        assert_eq!(to.join(HISTORY).read_dir().unwrap().count(), 1, "at {offset}");
     }
 }
 

@@ -100,6 +100,20 @@ fn a_write_is_repeated_with_its_bytes_and_their_checksum() {
 }
 
 #[test]
+fn an_owner_is_claimed_on_the_condition_that_there_is_none() {
+    let claim = |bucket: &Bucket| {
+        super::super::owner::claim(bucket, crate::domain::ClusterId::default()).unwrap();
+    };
+    let unsupported = vec![error(501, "NotImplemented", ""), ok("")];
+    for script in [vec![ok("")], vec![error(412, "PreconditionFailed", "")], unsupported] {
+        let ((), asked) = play(&script, claim);
+        let conditions: Vec<_> =
+            asked.iter().map(|request| header_in(request, "if-none-match")).collect();
+        assert_eq!(conditions, [Some("*"), None][..script.len()]);
+    }
+}
+
+#[test]
 fn repeats_end() {
     let much_later = answer(503, "Retry-After: 3600\r\n", "");
     for script in [vec![error(500, "A", ""); 8], vec![much_later], vec![error(403, "A", "")]] {

@@ -84,12 +84,17 @@ impl Bucket {
     fn put_bytes(&self, request: Request, size: u64, source: &mut dyn Read) -> io::Result<String> {
         self.buffers.lend(size, |body| {
             source.read_exact(body)?;
-            // The one checksum that all makers know. Object Lock demands one.
-            let sum = BASE64.encode(&Md5::digest(&*body));
-            let request = Request { header: Some(("content-md5", &sum)), body, ..request };
-            let answer = self.repeats().run(|| self.send(Method::Put, request))?;
-            Ok(header(&answer, "etag").into())
+            Ok(self.put_body(Request { body, ..request })?)
         })
+    }
+
+    /// Sends `request` with its body. Returns the store's tag for that.
+    pub(super) fn put_body(&self, request: Request) -> Result<String, Failure> {
+        // The one checksum that all makers know. Object Lock demands one.
+        let sum = BASE64.encode(&Md5::digest(request.body));
+        let request = Request { header: Some(("content-md5", &sum)), ..request };
+        let answer = self.repeats().run(|| self.send(Method::Put, request))?;
+        Ok(header(&answer, "etag").into())
     }
 
     /// Returns the list of the parts, as XML.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
 use super::{Backups, Generation, path_in};
-use crate::domain::ClusterId;
 use crate::domain::content::ancestry::copies::CopyRank;
+use crate::domain::{ClusterId, Index};
 
 /// The longest list of given-up generations, in bytes: over 20,000 names.
 const LIST_BYTES_MAX: u64 = 1 << 20;
@@ -109,13 +109,34 @@ impl Backups {
     }
 
     /// Records that the cluster `own` replaces `old` from `now_ms` on. Whatever the clock says, this record follows the earlier ones.
-    pub(crate) fn replace(&self, own: ClusterId, old: ClusterId, now_ms: u64) -> io::Result<()> {
+    ///
+    /// Returns the number of generations that it does not give up, because they have changes after the index `seen`. They keep all of `old`.
+    pub(crate) fn replace(
+        &self,
+        own: ClusterId,
+        (old, seen): (ClusterId, Option<Index>),
+        now_ms: u64,
+    ) -> io::Result<usize> {
         let chats = self.chats()?;
         let earlier = [own, old].into_iter().filter_map(|id| chats.gone.get(&id));
         let ms = earlier.map(|(ms, _)| ms.saturating_add(1)).fold(now_ms, u64::max);
-        let names = chats.generations.get(&old).into_iter().flatten().map(Generation::name);
-        let list = serde_json::to_vec(&names.collect::<Vec<_>>())?;
+        let (mut names, mut later, mut abandoned) = (Vec::new(), Vec::new(), BTreeSet::new());
+        for generation in chats.generations.get(&old).into_iter().flatten() {
+            let rank = match self.manifest(generation) {
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => None,
+                read => read?.rank,
+            };
+            if rank.as_ref().zip(seen).is_some_and(|(rank, seen)| rank.last_change.1 > seen) {
+                later.push(generation.name());
+            } else {
+                names.push(generation.name());
+                abandoned.extend(rank.into_iter().flat_map(|rank| rank.abandons.into_keys()));
+            }
+        }
+        // A generation that its own chat has abandoned may have a higher index, and expires like the others.
+        names.extend(later.extract_if(.., |name| abandoned.contains(name)));
+        let list = serde_json::to_vec(&names)?;
         let name = path_in(own, &format!("replaces/{old}_{ms}"));
-        self.store.put(&name, list.len() as u64, &mut &list[..])
+        self.store.put(&name, list.len() as u64, &mut &list[..]).map(|()| later.len())
     }
 }

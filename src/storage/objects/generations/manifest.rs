@@ -23,7 +23,7 @@ pub(crate) struct Manifest {
     pub(crate) holds: BTreeMap<String, Option<u64>>,
     /// The numbers of the shared files that could not be read.
     pub(crate) lacks: BTreeSet<Index>,
-    /// The `--backup-keep` of its server.
+    /// The `--backup-keep` of its server. `roundtable backup` has none.
     pub(crate) keep: Option<usize>,
     /// The oldest version that restores it, such as `0.6`. Versions before 0.7 did not record that.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,6 +31,9 @@ pub(crate) struct Manifest {
     /// Versions before 0.8 did not record that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) rank: Option<CopyRank>,
+    /// In place of a rank, for the design `ring`: the number of records in the log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) records: Option<u64>,
 }
 
 #[derive(Deserialize)]

@@ -35,7 +35,7 @@ impl Condition {
             found.inspect(|size| bytes = bytes.saturating_add(**size)).is_none()
         });
         let damage = lost.map(|(name, _)| incomplete(&of.path(&name)).to_string());
-        let Manifest { data, holds, lacks, keep, version, rank } = manifest;
+        let Manifest { data, holds, lacks, keep, version, rank, .. } = manifest;
         // Without a recorded version, the content shows which release has written it. An earlier one may restore it, too.
         let writer = match of.format {
             1 => "0.4",
@@ -125,8 +125,24 @@ impl Backups {
         let Some(newest) = survey.keys().rfind(|it| it.ms() <= now_ms) else { return Ok(()) };
         let expired_ms = safe_ms.saturating_sub(every_ms.saturating_mul(keep as u64));
         let outdated = outdated(survey, (keep, every_ms), now_ms, expired_ms);
-        for old in outdated.iter().filter(|it| it.format <= super::FORMAT) {
+        let known = outdated.into_iter().filter(|old| old.format <= super::FORMAT);
+        self.remove(&Vec::from_iter(known.cloned()), newest)?;
+        if survey.values().filter(|it| it.is_whole()).count() >= keep {
+            self.remove_replaced(newest.cluster, expired_ms)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the `outdated` generations, and all that no remaining one of the cluster of `newest` needs.
+    pub(crate) fn remove(&self, outdated: &[Generation], newest: &Generation) -> io::Result<()> {
+        for old in outdated {
             self.store.delete(&old.manifest_path())?;
+            // One with a wrong clock may be named after `newest`.
+            let data = old.path(&format!("data/{}/", old.name()));
+            self.store
+                .list(&data)?
+                .keys()
+                .try_for_each(|name| self.store.delete(&format!("{data}{name}")))?;
         }
         let mut unused = self.remove_unfinished(newest)?;
         unused.retain(|name, _| name.starts_with("files/") || name.starts_with("done/.tmp"));
@@ -138,11 +154,7 @@ impl Backups {
                 Err(error) => return Err(error),
             }
         }
-        unused.keys().try_for_each(|name| self.store.delete(&newest.path(name)))?;
-        if survey.values().filter(|it| it.is_whole()).count() >= keep {
-            self.remove_replaced(newest.cluster, expired_ms)?;
-        }
-        Ok(())
+        unused.keys().try_for_each(|name| self.store.delete(&newest.path(name)))
     }
 
     /// Removes the data of the generations before `next` that have no manifest. Returns the objects that its cluster had.

@@ -157,9 +157,9 @@ fn a_take_over_gives_up_the_generations_that_it_finds_whatever_their_dates() {
     let (backups, _folder) = place();
     let successors = || [1, 2].map(|old| backups.chats().unwrap().successor(cluster(old)));
     write(&backups, 1, 999, &[]);
-    backups.replace(cluster(2), cluster(1), 50_000).unwrap();
+    backups.replace(cluster(2), (cluster(1), None), 50_000).unwrap();
     assert_eq!(successors(), [Some(cluster(2)), None]);
-    backups.replace(cluster(1), cluster(2), 4000).unwrap();
+    backups.replace(cluster(1), (cluster(2), None), 4000).unwrap();
     assert_eq!(successors(), [None, Some(cluster(1))], "undone with a clock that is behind");
     write(&backups, 2, 1, &[]);
     assert_eq!(successors(), [None, None], "it has made a further backup");
@@ -172,7 +172,7 @@ fn the_backups_of_a_replaced_cluster_go_last_and_only_if_it_was_gone() {
         write(&backups, of, second, &[1]);
     }
     for (new, old, ms) in [(2, 1, 2000), (3, 2, 4000), (3, 4, 6000)] {
-        backups.replace(cluster(new), cluster(old), ms).unwrap();
+        backups.replace(cluster(new), (cluster(old), None), ms).unwrap();
     }
     write(&backups, 4, 7, &[1]);
     let candidates = BTreeSet::from_iter(backups.chats().unwrap().candidates(&backups));
@@ -181,7 +181,7 @@ fn the_backups_of_a_replaced_cluster_go_last_and_only_if_it_was_gone() {
     write(&backups, 3, 8, &[1]);
     assert_eq!(prune(&backups, 3), [5, 7, 8]);
     assert!(backups.store.list(&path_in(cluster(1), "")).unwrap().is_empty());
-    backups.replace(cluster(3), cluster(4), NOW_MS - 1999).unwrap();
+    backups.replace(cluster(3), (cluster(4), None), NOW_MS - 1999).unwrap();
     assert_eq!(prune(&backups, 3), [5, 7, 8], "less than two intervals ago");
 }
 

@@ -178,7 +178,8 @@ impl FileService<'_> {
                 "the server's disk has no room for a copy of its history",
             ));
         }
-        let copied = copy_folder::<Restorable>(data, &data.join(COPY), key.as_ref(), false);
+        remove_copy(data);
+        let copied = copy_folder::<Restorable>(data, &data.join(COPY), key.as_ref());
         // STATUS is public, and this error may quote the log.
         copied.map(|(_, copy)| (copy.files(), copy.rank())).map_err(|error| {
             log::warn!("cannot copy the data folder: {error}");

@@ -27,7 +27,7 @@ impl Cache {
             let may_claim = !self.folder.is_new_to_bucket()?
                 || self.ownership() != Some(Ownership::Unnamed) && !has_files(&*self.bucket)?;
             if may_claim {
-                owner::write(&*self.bucket, own)?;
+                owner::claim(&*self.bucket, own)?;
             }
             // Another server may have claimed it meanwhile.
             found = owner::read(&*self.bucket)?;

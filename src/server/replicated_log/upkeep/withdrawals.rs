@@ -1,0 +1,49 @@
+//! After a restore to an earlier time: withdraws the logins and roles that the original chat had withdrawn since.
+//!
+//! The restore cannot add these entries itself, because their indexes and terms would be those of other entries of the original.
+
+use super::LogEngine;
+use crate::domain::content::sites::Standing;
+use crate::domain::{Kind, Message, Secret};
+use crate::server::chat_state::people::accounts::AccountEntry;
+use crate::server::core::Core;
+use crate::server::step::Step;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Withdrawals {
+    /// Empty once all are applied.
+    pub(crate) pending: Vec<AccountEntry>,
+    /// How many of them this server has appended in its term.
+    pub(super) appended: usize,
+}
+
+impl LogEngine {
+    /// Whether clients must wait. A restored site takes no entry until an operator resumes it, and then gets the other sites' revocations.
+    pub(super) fn awaits_withdrawals(&self) -> bool {
+        !self.withdrawals.pending.is_empty() && self.storage.sites.standing() != Standing::Restored
+    }
+
+    /// Leader: appends the pending entries, and forgets them when they are applied.
+    pub(super) fn withdraw(&mut self, core: &Core, step: &Step) {
+        if !self.awaits_withdrawals()
+            || self.log.cluster_id() == core.config.recover
+            || self.storage.applied() < self.log.last()
+        {
+            return;
+        }
+        if self.withdrawals.appended == self.withdrawals.pending.len() {
+            self.withdrawals = Withdrawals::default();
+        }
+        while let Some(change) = self.withdrawals.pending.get(self.withdrawals.appended) {
+            let id = format!("withdrawal-{}", self.withdrawals.appended);
+            let mut entry = Message::of(Kind::Account, "").with_id(id).with_content(change);
+            entry.session =
+                Some(Secret::id_without(&format!("restore {}", core.config.incarnation)));
+            if self.appender().append_own(entry, step).is_none() {
+                return;
+            }
+            self.withdrawals.appended += 1;
+        }
+    }
+}
