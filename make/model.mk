@@ -3,7 +3,7 @@
 .PHONY: model model-operator model-moves model-test model-torture-test sites-sim
 
 # What plays the histories. `torture` needs SeaweedFS.
-ON = raft,sequencer,sites,stranger,clocks,unread,unread-sites
+ON = raft,sequencer,sites,stranger,clocks,unread,unread-sites,retention
 # SEEDS is a number or a range such as 7..8. Without it, there are as many as the argument says.
 seed_range = $(subst .., ,$(if $(filter file,$(origin SEEDS)),$1,$(SEEDS)))
 seed_flags = $(if $(word 2,$1),--seeds-only --seed $(word 1,$1) --seeds $$(($(word 2,$1) - $(word 1,$1))),--seeds $1)

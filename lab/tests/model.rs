@@ -157,6 +157,14 @@ mod simulated {
 
     #[test]
     #[ignore = "make model-test"]
+    fn a_room_that_is_kept_longer_loses_no_message() {
+        expect("--on retention --seeds 4", 0, "retention: 4 of 4");
+        finds("MirrorRetains", "--on retention", "deleted early");
+        finds("ImportIsOld", "--on retention", "deleted early");
+    }
+
+    #[test]
+    #[ignore = "make model-test"]
     fn the_planted_faults_of_sites_are_found() {
         finds("EarlyAck", "--on sites --focus Post,Reconnect --seed 4", "early acknowledgement");
         finds("BornRead", "--on sites --focus Post,MarkRead --seed 3", "born read");

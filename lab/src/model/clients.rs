@@ -9,7 +9,8 @@ use super::chat::{Chat, Name, Number, Role, Site};
 use super::driver::{Checked, Driver, Finding, Ms};
 use super::requests::with_role;
 use super::screen::Screen;
-use super::session::{Answer, Session, frame, token_of};
+use super::session::{Answer, Session, each, frame, token_of};
+use crate::sim::time::TimeStep;
 
 /// How long an answer may take, with the faults that come in between.
 pub(super) const ANSWER_LIMIT: Ms = 90_000;
@@ -206,6 +207,38 @@ impl Clients {
             self.pause(500)?;
         }
         Ok(())
+    }
+
+    /// Waits until `site list` says that `site` is linked, and that nothing waits for another site.
+    pub(super) fn await_site(&mut self, site: Site) -> Checked {
+        let end = self.driver.now() + ANSWER_LIMIT;
+        loop {
+            let status = &self.order(site, "SITE", json!({"kind": "list"}))?["status"];
+            let is_idle = each(&status["links"]).all(|it| {
+                it["outbox"] == 0
+                    && it["behind"] == 0
+                    && it["state"] != "down"
+                    && it["state"] != "connecting"
+            });
+            if status["standing"] == "linked" && is_idle {
+                return Ok(());
+            }
+            if self.driver.now() > end {
+                return Err(Finding::new("a site still waits", status));
+            }
+            self.pause(1000)?;
+        }
+    }
+
+    /// Ends all sessions, takes `step`, and waits until its time has passed.
+    pub(super) fn change_time(&mut self, step: TimeStep) -> Checked {
+        for mut session in std::mem::take(&mut self.sessions).into_values() {
+            session.hang_up(&mut *self.driver);
+        }
+        self.driver.change_time(step);
+        let has_run =
+            self.wait(4 * ANSWER_LIMIT, |clients| clients.driver.true_time().running_ms == 0)?;
+        has_run.then_some(()).ok_or_else(|| Finding::new("no recovery", "no server leads"))
     }
 
     pub(super) fn add_account(&mut self, name: &str, role: Role, site: Site) -> Checked {

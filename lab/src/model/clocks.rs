@@ -230,13 +230,7 @@ impl Player {
     fn change_time(&mut self, step: TimeStep) -> Checked {
         let is_waiting = self.time().steady_timers().is_none();
         self.repeating.iter_mut().for_each(|repeating| repeating.allow(step, is_waiting));
-        self.clients.hang_up("ann");
-        self.clients.sessions.clear();
-        self.clients.driver.change_time(step);
-        let has_run = self
-            .clients
-            .wait(4 * ANSWER_LIMIT, |clients| clients.driver.true_time().running_ms == 0)?;
-        has_run.then_some(()).ok_or_else(|| Finding::new("no recovery", "no server leads"))?;
+        self.clients.change_time(step)?;
         self.clients.pause(REACTION)?;
         self.clients.log_in("ann", 0);
         self.judge_quiet_days()

@@ -36,7 +36,7 @@ pub struct ModelArgs {
         long,
         value_name = "STAGE,…",
         value_delimiter = ',',
-        default_value = "raft,sequencer,sites,stranger,clocks,unread,unread-sites"
+        default_value = "raft,sequencer,sites,stranger,clocks,unread,unread-sites,retention"
     )]
     on: Vec<Stage>,
     /// The first seed

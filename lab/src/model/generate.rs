@@ -134,6 +134,7 @@ pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
     match stage {
         Stage::Stranger => super::stranger::draw(seed),
         Stage::Clocks => super::clocks::draw(seed),
+        Stage::Retention => super::retention::draw(seed),
         Stage::Unread | Stage::UnreadSites => super::unread::draw(stage, seed),
         _ => draw_deeds(stage, seed, focus),
     }
@@ -307,7 +308,11 @@ fn follow(situation: &mut Situation, action: &Action) {
         {
             situation.chat.apply(who, deed);
         }
-        Action::Deed(..) | Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => {}
+        Action::Deed(..)
+        | Action::Theft(_)
+        | Action::Clock(_)
+        | Action::Reading(_)
+        | Action::Keeping(_) => {}
     }
 }
 

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! The drivers are [`Simulation`](crate::sim::Simulation) and [`Team`](crate::torture::team::Team).
-//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`]. [`stranger`], [`clocks`] and [`unread`]
-//! have short histories of their own, about a stolen session, wrong clocks and read markers.
+//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`]. [`stranger`], [`clocks`], [`unread`] and
+//! [`retention`] have short histories of their own, about a stolen session, wrong clocks, read markers and rooms that are kept longer.
 
 mod backlog;
 pub(crate) mod chat;
@@ -24,6 +24,7 @@ mod mails;
 mod play;
 mod report;
 mod requests;
+mod retention;
 mod runner;
 mod screen;
 mod session;

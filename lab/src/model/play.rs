@@ -100,7 +100,7 @@ impl Player {
             }
             Action::Deed(who, deed) => self.situation.chat.allows(who, deed) != Verdict::Undefined,
             Action::Event(event) => self.permits(event),
-            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => false,
+            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) | Action::Keeping(_) => false,
         };
         if !makes_sense {
             return Ok(());
@@ -114,7 +114,7 @@ impl Player {
         match action {
             Action::Deed(who, deed) => self.attempt(who, deed)?,
             Action::Event(event) => self.happen(event)?,
-            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => {}
+            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) | Action::Keeping(_) => {}
         }
         self.collect_answers()
     }

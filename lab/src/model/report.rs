@@ -19,6 +19,9 @@ pub(super) fn narrate(stage: Stage, run: &Run) -> String {
     let people = match stage {
         Stage::Stranger => "ann, bob and a stranger".into(),
         Stage::Clocks => "ann, and a retention of three days".into(),
+        Stage::Retention => {
+            "three sites, a retention of three days, and legal at s0 for ever".into()
+        }
         Stage::Unread => "ann and bob, who read, and cem and dan, who write".into(),
         Stage::UnreadSites => "the readers ann (s0) and bob (s1), cem (s2) and dan (s0)".into(),
         _ => people.collect::<Vec<_>>().join(", "),
@@ -47,6 +50,7 @@ impl Tally {
             match stage {
                 Stage::Stranger => StepKind::VARIANTS.iter().map(Into::into).collect(),
                 Stage::Clocks => super::clocks::Step::names(),
+                Stage::Retention => super::retention::names(),
                 Stage::Unread | Stage::UnreadSites => super::unread::names(stage),
                 _ => Sort::all(stage).map(Sort::name).collect(),
             }

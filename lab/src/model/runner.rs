@@ -9,7 +9,7 @@ use super::driver::{CANNOT_RUN, Checked, Driver, Finding};
 use super::known::Known;
 use super::play::{Ending, Run, play};
 use super::story::{Stage, Story};
-use super::{clocks, stranger, unread};
+use super::{clocks, retention, stranger, unread};
 use crate::sim::Simulation;
 use crate::testkit::process::{PORT_IS_TAKEN, STARTS_MAX};
 use crate::torture::team::{Bucket, Store, Team};
@@ -59,6 +59,7 @@ impl Runner {
         let play = || match story.stage {
             Stage::Stranger => stranger::play(story, driver),
             Stage::Clocks => clocks::play(story, driver),
+            Stage::Retention => retention::play(story, driver),
             Stage::Unread | Stage::UnreadSites => unread::play(story, driver),
             _ => play(story, driver, avoided),
         };

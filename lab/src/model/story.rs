@@ -46,11 +46,13 @@ pub(crate) enum Stage {
     /// The same with three sites
     #[strum(to_string = "unread-sites")]
     UnreadSites,
+    /// Three simulated sites with rooms that are kept longer, through restores, an import and wrong clocks
+    Retention,
 }
 
 impl Stage {
     pub(crate) fn sites(self) -> usize {
-        if matches!(self, Self::Sites | Self::UnreadSites) { 3 } else { 1 }
+        if matches!(self, Self::Sites | Self::UnreadSites | Self::Retention) { 3 } else { 1 }
     }
 
     /// The chat before the first action.
@@ -93,6 +95,7 @@ pub(crate) enum Action {
     Theft(Step),
     Clock(super::clocks::Step),
     Reading(super::unread::Step),
+    Keeping(super::retention::Step),
 }
 
 /// What an operator does, or what goes wrong.
@@ -191,6 +194,7 @@ impl Action {
             Self::Theft(step) => StepKind::from(step).into(),
             Self::Clock(step) => step.name(),
             Self::Reading(step) => super::unread::StepKind::from(step).into(),
+            Self::Keeping(step) => super::retention::StepKind::from(step).into(),
         }
     }
 }
@@ -265,6 +269,7 @@ impl fmt::Display for Action {
             Self::Theft(step) => return write!(f, "{step}"),
             Self::Clock(step) => return write!(f, "{step}"),
             Self::Reading(step) => return write!(f, "{step}"),
+            Self::Keeping(step) => return write!(f, "{step}"),
             Self::Event(event) => event,
         };
         match event {
@@ -290,7 +295,7 @@ impl fmt::Display for Action {
             Event::LoseSite(site, next) => write!(f, "s{site} is lost, and s{next} takes over"),
             Event::StoreFails(request) => write!(f, "the store will fail three {request}s"),
             Event::BeginTrial => write!(f, "the backup is tried beside the chat, and there:"),
-            Event::EndTrial => write!(f, "the trial ends"),
+            Event::EndTrial => write!(f, "the rehearsal ends"),
             Event::TryRestore => write!(f, "the backup is tried with one command"),
             Event::TakeOver => write!(f, "the chat is lost, and its restored backup takes over"),
             Event::Configure(site, name, Some(value)) => {

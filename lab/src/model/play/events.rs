@@ -140,8 +140,8 @@ impl Player {
             }
             Event::TryRestore => return self.try_restore(),
             Event::TakeOver => return self.enter_other_cluster("after the take-over"),
-            Event::BeginTrial => return self.enter_other_cluster("in the trial"),
-            Event::EndTrial => return self.enter_other_cluster("after the trial"),
+            Event::BeginTrial => return self.enter_other_cluster("in the rehearsal"),
+            Event::EndTrial => return self.enter_other_cluster("after the rehearsal"),
         }
         if !before.is_whole() && self.situation.is_whole() {
             self.await_links()?;
@@ -280,30 +280,13 @@ impl Player {
         }
         self.clients.await_recovery()?;
         if self.situation.stage == Stage::Sites {
-            self.situation.sites.clone().into_iter().try_for_each(|site| self.await_site(site))?;
+            self.situation
+                .sites
+                .clone()
+                .into_iter()
+                .try_for_each(|site| self.clients.await_site(site))?;
         }
         self.clients.pause(LAST_WAIT)
-    }
-
-    /// Waits until `site list` says that `site` is linked, and that nothing waits for another site.
-    fn await_site(&mut self, site: Site) -> Checked {
-        let end = self.clients.driver.now() + ANSWER_LIMIT;
-        loop {
-            let status = &self.clients.order(site, "SITE", json!({"kind": "list"}))?["status"];
-            let is_idle = each(&status["links"]).all(|it| {
-                it["outbox"] == 0
-                    && it["behind"] == 0
-                    && it["state"] != "down"
-                    && it["state"] != "connecting"
-            });
-            if status["standing"] == "linked" && is_idle {
-                return Ok(());
-            }
-            if self.clients.driver.now() > end {
-                return Err(Finding::new("a site still waits", status));
-            }
-            self.clients.pause(1000)?;
-        }
     }
 
     /// Makes the chat whole, and takes the last look.

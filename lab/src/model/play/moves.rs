@@ -74,7 +74,7 @@ impl Player {
                 chat.people.get(who) == after.people.get(who)
                     && chat.allows(who, deed) == after.allows(who, deed)
             }
-            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => false,
+            Action::Theft(_) | Action::Clock(_) | Action::Reading(_) | Action::Keeping(_) => false,
             Action::Event(Event::Cut(..)) => self.is_settled,
             Action::Event(it) => matches!(
                 it,

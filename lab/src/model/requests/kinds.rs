@@ -102,7 +102,11 @@ fn the_generated_deeds_send_what_the_table_says() {
                     sent.insert((action.name(), frame["type"].as_str().unwrap().to_string()));
                     situation.chat.apply(who, deed);
                 }
-                Action::Deed(..) | Action::Theft(_) | Action::Clock(_) | Action::Reading(_) => {}
+                Action::Deed(..)
+                | Action::Theft(_)
+                | Action::Clock(_)
+                | Action::Reading(_)
+                | Action::Keeping(_) => {}
             }
         }
     }

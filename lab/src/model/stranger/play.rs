@@ -93,7 +93,9 @@ impl Player {
                 self.clients.await_recovery()?;
                 self.clients.driver.perform(event)?;
             }
-            Action::Deed(..) | Action::Clock(_) | Action::Reading(_) => return Ok(Ending::Avoided),
+            Action::Deed(..) | Action::Clock(_) | Action::Reading(_) | Action::Keeping(_) => {
+                return Ok(Ending::Avoided);
+            }
         }
         Ok(Ending::Allowed)
     }
