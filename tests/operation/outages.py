@@ -5,6 +5,7 @@ import re
 
 from tests.harness.machines import run, tokens_in
 from tests.harness.servers import until
+from tests.operation.faults import require
 
 # A command ends with its sentence or clause.
 COMMAND = re.compile(r"roundtable (.+?)(?:[.,;] | \(|\.?$)")
@@ -23,7 +24,7 @@ class Outages:
         self.operator, self.rng = operator, rng
 
     def draw(self, count):
-        return self.rng.choices([self.change_address, self.restart_all, self.lose_one, self.lose_two], [3, 2, 1, 3], k=count)
+        return self.rng.choices([self.change_address, self.restart_all, self.lose_one, self.lose_two, self.change_key], [3, 2, 1, 3, 3], k=count)
 
     def site_of_three(self):
         _, site = self.rng.choice(sorted(self.operator.sites.items()))
@@ -80,6 +81,35 @@ class Outages:
         self.operator.last_command = None
         self.follow_remedies(site, "disks are lost for good")
         self.await_service(site, "the recovered chat works")
+
+    def change_key(self):
+        """All sites get a new key. One machine may miss that at first, and the operator then tries to recover there."""
+        operator, site = self.operator, self.site_of_three()
+        machines = [machine for each in operator.sites.values() for machine in each.machines]
+        missed, key = site.machines[-1] if self.rng.random() < 0.6 else None, operator.folder / f"key-{next(operator.numbers)}"
+        operator.story.append(f"# change_key\nmissed: {missed and missed.name}")
+        run("key", "create", key)
+        for machine in machines:
+            machine.close()
+        # A restore with the new key reads only later backups.
+        operator.since = max([operator.since] + [f"{name}~" for each in operator.sites.values() for _, name in each.generations()])
+        for machine in machines:
+            if machine is not missed:
+                machine.change_key(key)
+            machine.boot()
+        if missed:
+            for machine in (site.machines[0], missed):
+                until("explain names the key", lambda machine=machine: "another cluster key" in machine.operate("explain", code=None).stdout)
+            require("roundtable recover" not in missed.operate("explain", code=None).stdout, "another key is taken for a loss")
+            require(run("recover", "--yes", "--dir", missed.folder, code=None).returncode == 1, "a machine with another key recovers")
+            missed.close()
+            missed.change_key(key)
+            missed.boot()
+        for each in operator.sites.values():
+            self.await_service(each, "the chat serves with its new key")
+            if each.backs_up():
+                each.operate("backups", "now")
+        self.follow_remedies(site)
 
     def follow_remedies(self, site, expected=None):
         """Runs remedies until the check passes. A finding without a command must pass by itself. The first remedy has the `expected` words."""
