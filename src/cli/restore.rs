@@ -24,7 +24,9 @@ use crate::domain::{Address, Key, Kind, NodeId};
 use crate::error::StartError;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
+use crate::server::replicated_log::Withdrawal;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
+use crate::server::replicated_log::settings::protections::added_protections;
 use crate::server::replicated_log::settings::values_of;
 use crate::storage::backup::design_of;
 use crate::storage::uploads::Uploads;
@@ -169,7 +171,7 @@ fn restore_from(
         let log = log_in(&args.to, new_key)?;
         let (mut named, present) = (log.named_files(), source.files().listed()?);
         named.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
-        if args.until_ms.is_some() {
+        if args.until_ms.is_some() || source.is_chosen_by_name() {
             keep_withdrawals(args, source, new_key)?;
         }
         // Another entry may crash the state, too.
@@ -193,7 +195,7 @@ fn restore_from(
     Ok(restored)
 }
 
-/// Notes in the restored folder which logins and roles the chat has withdrawn after `--until`.
+/// Notes in the restored folder which logins and roles the chat has withdrawn since, and which settings it has made safer.
 fn keep_withdrawals(
     args: &RestoreArgs,
     source: &Source,
@@ -204,14 +206,32 @@ fn keep_withdrawals(
     } else {
         source.read(&Wanted { until_ms: None, skip: args.skip.clone() })?.1.into_state()
     };
-    let entries = log_in(&args.to, key)?.into_state().people.withdrawn_by(&latest.people);
+    let restored = log_in(&args.to, key)?.into_state();
+    let accounts = restored.people.withdrawn_by(&latest.people).into_iter();
+    let mut entries: Vec<Withdrawal> =
+        accounts.map(|entry| Withdrawal::Account(entry.into())).collect();
+    if !entries.is_empty() {
+        say!(
+            "keeping {}: revoked tokens, new passwords, lower roles, and disabled accounts; an account that was removed returns disabled",
+            counted(entries.len() as u64, "later withdrawal")
+        );
+    }
+    let settings = added_protections(&restored, &latest);
+    if !settings.is_empty() {
+        let each = settings.iter().map(|(name, text)| format!("{name} {}", text.0));
+        say!("keeping the later settings that protect more: {}", Vec::from_iter(each).join(", "));
+        entries.push(Withdrawal::Settings(settings));
+    }
+    let opened =
+        restored.rooms().filter(|id| latest.rooms.is_private(id) && !restored.rooms.is_private(id));
+    for room_id in opened {
+        warn(&format!(
+            "the room {room_id} became private later, and is public again; make it private before people return"
+        ));
+    }
     if entries.is_empty() {
         return Ok(());
     }
-    say!(
-        "keeping {}: revoked tokens, new passwords, lower roles, and disabled accounts; an account that was removed returns disabled",
-        counted(entries.len() as u64, "later withdrawal")
-    );
     original::write_withdrawals(&args.to, &entries).map_err(|error| {
         StartError::Other(format!("cannot write to {}: {error}", args.to.display()))
     })

@@ -17,7 +17,7 @@ use crate::config::ServerSettings;
 use crate::config::options::choice;
 use crate::domain::NodeId;
 use crate::domain::content::settings::{
-    NONE, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
+    NONE, RETENTION, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
 };
 use crate::domain::input::keyword;
 use crate::domain::input::secret_file;
@@ -228,7 +228,8 @@ fn print(reports: &[(NodeId, Report)], names: &[String], format: Format) {
         from.extend(
             overrides.iter().map(|(own, nodes)| format!("overrides {own} on {}", nodes.join(", "))),
         );
-        from.extend(overruled.map(|reason| format!("not in force, because {reason}")));
+        let part = if RETENTION.contains(&name) { "in part " } else { "" };
+        from.extend(overruled.map(|reason| format!("{part}not in force, because {reason}")));
         rows.push([name.into(), value.into(), from.join("; ")]);
     }
     show!("{}", visible_lines(&columns(&rows)));

@@ -349,9 +349,11 @@ fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
             )));
         }
         if began.elapsed() > PATIENCE / 12 && !std::mem::replace(&mut has_said, true) {
-            say!("The server runs, and waits for the other machines. Start their servers.");
+            say!(
+                "The server runs, and waits for the other machines. Start their servers. If they run, see roundtable explain."
+            );
         }
-        Err(not_yet("the server runs, and serves as soon as most machines of the chat do; start their servers".into()))
+        Err(not_yet("the server runs, and serves as soon as most machines of the chat do; start their servers, or see roundtable explain".into()))
     })
 }
 

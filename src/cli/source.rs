@@ -39,6 +39,7 @@ pub(super) struct Source {
 
 /// A generation whose data folder has been fetched.
 struct Fetched {
+    is_named: bool,
     backups: Backups,
     generation: Generation,
     manifest: Manifest,
@@ -88,6 +89,11 @@ impl Source {
             seen.backups_ms.insert(other.ms());
         }
         seen
+    }
+
+    /// Whether the operator has named a generation, which need not be the latest.
+    pub(super) fn is_chosen_by_name(&self) -> bool {
+        self.fetched.as_ref().is_some_and(|fetched| fetched.is_named)
     }
 
     /// The latest state of the chat that this source has. A later generation is fetched to the disk of `near`.
@@ -154,8 +160,15 @@ impl Source {
             }
             read => read.unwrap_or_default(),
         };
-        let fetched =
-            Some(Fetched { backups, generation, manifest, folder, addresses, skips_damage });
+        let fetched = Some(Fetched {
+            is_named: choice.generation.is_some(),
+            backups,
+            generation,
+            manifest,
+            folder,
+            addresses,
+            skips_damage,
+        });
         Ok(Self { fetched, ..source })
     }
 

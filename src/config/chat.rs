@@ -55,6 +55,18 @@ fn tidy_on_machine(name: &str, default: &str, typed: &str) -> Result<String, Str
     })
 }
 
+/// The items of the `lower` source of `retain-room` that stay beside a `higher` one: those of other rooms, unless that empties the list.
+pub(super) fn rooms_beside<'a>(lower: &'a str, higher: &str) -> Vec<&'a str> {
+    let room =
+        |item: &str| item.split_once('=').map(|(room, _)| keyword(room.trim_start_matches('#')));
+    let named: Vec<String> = higher.split(',').filter_map(room).collect();
+    let is_emptied = named.is_empty() && !trim(higher).is_empty();
+    lower
+        .split(',')
+        .filter(|item| !is_emptied && room(item).is_some_and(|room| !named.contains(&room)))
+        .collect()
+}
+
 impl FromArgMatches for ChatFlags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut values = Values::new();
@@ -62,7 +74,12 @@ impl FromArgMatches for ChatFlags {
             let (id, name) = (flag.get_id().as_str(), flag.get_long().unwrap_or_default());
             let is_given = matches.value_source(id) != Some(ValueSource::DefaultValue);
             let Some(items) = matches.get_many::<String>(id).filter(|_| is_given) else { continue };
-            let typed = items.cloned().collect::<Vec<_>>().join(",");
+            let mut typed = items.cloned().collect::<Vec<_>>().join(",");
+            if name == "retain-room"
+                && let Ok(variable) = std::env::var("ROUNDTABLE_RETAIN_ROOM")
+            {
+                typed = [rooms_beside(&variable, &typed), vec![&*typed]].concat().join(",");
+            }
             // A deployment file sets the variables that it has no value for to the empty text.
             if trim(&typed).is_empty() && (is_of_provider(name) || name == "retain-room") {
                 continue;

@@ -43,15 +43,26 @@ pub(crate) fn flags_and_warnings(
             "key_file" => is_given(name) || key_file::in_environment().is_some(),
             _ => is_given(name),
         };
+        let is_list_of_rooms = name == "retain_room";
         if !is_overridden {
             flags.extend(flags_of(name, value)?);
-            if let Some(first) = overwritten.remove(name) {
-                let problem = format!("`{name}` is given twice, as {first} and as {value}");
-                if lets_people_in(name, value) {
-                    return Err(format!("{problem}; remove one"));
-                }
-                warnings.push(format!("{problem}; using {value}"));
+        } else if is_list_of_rooms {
+            let higher =
+                Vec::from_iter(given.get_many::<String>(name).into_iter().flatten().cloned())
+                    .join(",");
+            for flag in flags_of(name, value)? {
+                let items =
+                    super::chat::rooms_beside(flag.trim_start_matches("--retain-room="), &higher);
+                flags.extend(items.into_iter().map(|item| format!("--retain-room={item}")));
             }
+        }
+        if let Some(first) = overwritten.remove(name).filter(|_| !is_overridden || is_list_of_rooms)
+        {
+            let problem = format!("`{name}` is given twice, as {first} and as {value}");
+            if is_list_of_rooms || lets_people_in(name, value) {
+                return Err(format!("{problem}; remove one"));
+            }
+            warnings.push(format!("{problem}; using {value}"));
         }
     }
     if flags.iter().any(|flag| flag == "--no-discovery") {

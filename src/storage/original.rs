@@ -1,7 +1,7 @@
 //! `original.json` in a restored data folder: the cluster from which the folder was restored. No server needs it to run. Commands use it to
 //! check that the original is gone. The server uses it to disable push, and to find the bucket's files from before the backup.
 //!
-//! `withdrawals.json` has the changes of accounts that a restore with `--until` must not undo. The server deletes it once its log has them.
+//! `withdrawals.json` has the changes of accounts and settings that a restore to an earlier time must not undo. The server deletes it once its log has them.
 
 use std::io::{self, Write};
 use std::path::Path;

@@ -103,6 +103,15 @@ class FourWays(Case):
         self.assertNotEqual(done.returncode, 0)
         return reason_in(name, done.stderr)
 
+    def test_a_higher_source_of_a_machine_leaves_the_other_rooms_alone(self):
+        for flags, variable, wanted in [(["--retain-room=c=3d,b=9d"], "b=2d,d=4d", "a=1d,b=9d,c=3d,d=4d"), ([], "a=2d", "a=2d,c=1d"), ([], "", "a=1d,c=1d"), ([], "none", "none")]:
+
+            def way(folder, values, flags=flags, variable=variable):
+                return as_file(folder, values)[0] + flags, {"ROUNDTABLE_RETAIN_ROOM": variable}
+
+            with contextlib.ExitStack() as stack:
+                self.assertEqual(self.values_at(self.start(stack, way, {"retain-room": "a=1d,c=1d"}))["retain-room"], wanted)
+
     def test_all_ways_agree_on_each_value_and_each_refusal(self):
         stack, place, accepted = self.enterContext(contextlib.ExitStack()), self.folder(), {}
         chat, flags = self.chat_with_rooms(stack), self.closing(Mock(self.folder())).flags

@@ -67,6 +67,22 @@ class Backups(MachineCase):
         new.operate("user", "enable", "removed")
         self.assertEqual(bots["removed"].texts(new, "lobby"), ["before"])
 
+    def test_an_earlier_generation_keeps_later_revocations_and_safer_settings(self):
+        (chat, new), place = self.machines(2), self.folder()
+        chat.set_up("init", "--backup-to", place)
+        bot, revoked = Bot(chat, "bot"), Bot(chat, "revoked")
+        for room in ("legal", "lobby"):
+            bot.post(chat, room, "the contract")
+        chat.operate("settings", "set", "retain=1h", "guests=yes", "rooms-max=77")
+        first = chat.back_up()
+        chat.operate("settings", "set", "retain=2h", "retain-room=legal=forever", "guests=no", "rooms-max=88")
+        chat.operate("user", "revoke", "revoked")
+        chat.back_up()
+        chat.close()
+        new.set_up("init", "--restore", place, "--key-file", chat.key, "--generation", first)
+        values = [shown(new, name)[0][0] for name in ("retain", "retain-room", "guests", "rooms-max")]
+        self.assertEqual([values, revoked.ask(new, "GET", "me")[0]], [["2h", "legal=forever", "no", "77"], 401])
+
     def test_a_take_over_gives_up_no_backup_and_no_location_that_the_restore_has_not_read(self):
         (chat, new), place = self.machines(2), self.folder()
         chat.set_up("init", "--backup-to", place)

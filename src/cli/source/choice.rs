@@ -133,6 +133,10 @@ impl LogReader<'_> {
         let all = chats.generations.get(&own.cluster).into_iter().flatten();
         let ranking =
             self.rank(&Vec::from_iter(all.filter(|other| self.backups.has_key_of(other))))?;
+        // The chat's later generations do not continue an abandoned one.
+        if ranking.abandoned().contains_key(own) {
+            return Ok(None);
+        }
         let mut later = ranking.all.iter().rev().take_while(|(other, _)| *other != own);
         Ok(later.find_map(|(other, _)| self.read(other, OfflineLog::into_state)))
     }

@@ -161,7 +161,7 @@ pub(super) fn plan(to: &[String], servers: &Servers) -> Result<Plan, StartError>
     if !arrived.is_empty() {
         let messages = counted(arrived.values().map(|(count, _)| count).sum(), "message");
         plan.lose(format!(
-            "The backup does not know that {} with {messages} came to this site. This site's retention then applies to them; to keep them, first set retain.",
+            "The backup does not know that {} with {messages} came to this site. This site's retention then applies to them; to keep them, first run: roundtable settings set retain everything",
             counted(arrived.len() as u64, "room")
         ));
     }

@@ -63,6 +63,7 @@ pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;
 pub(super) use upkeep::erasure::period_ms;
 pub(super) use upkeep::is_due;
+pub(crate) use upkeep::withdrawals::Withdrawal;
 
 /// The state of a server with a replicated log, besides the parts that every server has.
 #[derive(Debug)]

@@ -13,9 +13,9 @@ use crate::server::{Design, ServerNode};
 use {
     crate::domain::Kind,
     crate::domain::content::{AccountContent, MemberContent, mail::Email},
-    crate::server::chat_state::people::accounts::AccountEntry,
     crate::server::consensus::raft::LeaderPolicy,
     crate::server::replicated_log::LogEngine,
+    crate::server::replicated_log::Withdrawal,
     crate::server::replicated_log::login::by_address,
     crate::server::replicated_log::login::password::{HashJob, Hashed},
     crate::server::step::Step,
@@ -69,7 +69,7 @@ impl ServerNode {
     }
 
     /// Sets what a restore to an earlier time must withdraw again. Does nothing in the design `ring`.
-    pub(crate) fn set_withdrawals(&mut self, entries: Vec<AccountEntry>) {
+    pub(crate) fn set_withdrawals(&mut self, entries: Vec<Withdrawal>) {
         if let Some((engine, _)) = self.parts::<LogEngine>() {
             engine.withdrawals.pending = entries;
         }

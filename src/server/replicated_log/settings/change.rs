@@ -70,7 +70,7 @@ impl Tried {
     }
 }
 
-const SPARES_IMPORTED: &str = "Some older messages stay for now: their age counts from their import, or from their copy to this site.";
+const SPARES_IMPORTED: &str = "Messages that were imported, or have moved here, stay for now: their age counts from their import, or from their move.";
 
 fn refusal(msg: &Message, reason: String) -> RequestError {
     RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }

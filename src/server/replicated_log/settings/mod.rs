@@ -26,6 +26,7 @@ mod change;
 mod consequences;
 mod mail;
 mod overruled;
+pub(crate) mod protections;
 pub(crate) mod push;
 mod room_list;
 mod rules;

@@ -82,7 +82,7 @@ impl LogEngine {
         if !is_quiet && next.is_none_or(|it| it.term.as_ref() != self.log.term()) {
             return;
         }
-        if self.storage.sites.is_receiving() {
+        if self.storage.sites.is_receiving() || self.awaits_withdrawals() {
             return;
         }
         let policy = Policy::current(self, core);
