@@ -392,7 +392,9 @@ impl Chat {
     /// An archive lacks people's marks, and the setting for previews. An import notifies nobody, and uses addresses only to mail invitations.
     pub(crate) fn export_and_import(&mut self) {
         for person in self.people.values_mut() {
-            (person.saved, person.inbox) = Default::default();
+            person.saved.clear();
+            // An archive has the unread items of an inbox, and the model does not know which these are.
+            person.inbox.values_mut().for_each(|promise| *promise = Promise::May);
             person.choose(&Setting::Address, None);
         }
         self.conversations.retain(|place| self.messages.values().any(|it| it.place == *place));
