@@ -206,7 +206,7 @@ class Commands(FilesCase):
 
         [own], [saved] = team.copies(second), files_in(backup) - {saved}
         damage(saved)
-        self.assertRegex(self.command(team, "verify", backup, fails=True), rf"the file {second} of message \d+ in lobby is damaged")
+        self.assertRegex(self.command(team, "verify", backup, fails=True), rf"files/{second}-\w+ is damaged")
         self.command(team, "backup", data, backup)
         for spoil, fault in [(damage, "damaged"), (Path.unlink, "missing")]:
             spoil(own)
