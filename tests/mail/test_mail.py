@@ -304,7 +304,7 @@ class Mail(MailCase):
         server.flags += re.search(r"--recover \w+", told.stdout + told.stderr)[0].split()
         server.start(data=self.files / "trial")
         self.chat.wait()
-        self.explains(f"that it replaces: smtp-server {self.post.url}")
+        self.explains(f"from which it has them: smtp-server {self.post.url}")
         self.assertFalse(self.does("bob", "MAIL", kind="show")["content"]["offered"])
         other = self.closing(Post(self.files / "mail.pem"))
         self.set(f"smtp-server={other.url}")
