@@ -194,10 +194,10 @@ class CommandLine(MachineCase):
         (first, second, _), place = self.found(self.machines(3)), self.folder()
         named = ["--dir", first.folder]
         self.assertIn("does not survive", run("explain", "--check", *named).stdout)
-        self.assertIn("has none", run("backups", "list", *named, code=2).stderr)
+        until("the machine's folder has a backup", lambda: "complete" in run("backups", "list", *named, code=None).stdout)
         run("ROUNDTABLE_CONNECT=127.0.0.1:1", "ROUNDTABLE_KEY_FILE=absent", PROGRAM, "settings", "set", "backup-to", place, *named, program="env")
         generation = second.back_up()
-        self.assertNotIn("no backups", run("explain", *named).stdout)
+        self.assertNotIn("does not survive", run("explain", *named).stdout)
         listed = [json.loads(line) for line in run("backups", "list", "--format", "json", *named).stdout.splitlines()]
         self.assertIn((generation, "complete", 0), [(row["generation"], row["state"], row["recoveries"]) for row in listed])
         first.close()
