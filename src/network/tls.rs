@@ -25,7 +25,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use rustls::client::WantsClientCert;
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::ServerName;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{ClientHello, NoClientAuth, NoServerSessionStorage, WebPkiClientVerifier};
@@ -263,12 +263,9 @@ fn accepting(
     Ok(config)
 }
 
-#[expect(
-    deprecated,
-    reason = "it warns that a future quantum computer could decrypt recordings; the other provider takes minutes to build"
-)]
+/// The algorithms of all connections. The key exchange X25519MLKEM768 comes first, so a later quantum computer cannot decrypt a recording.
 pub(super) fn usual_provider() -> CryptoProvider {
-    ring::default_provider()
+    aws_lc_rs::default_provider()
 }
 
 /// The algorithms of the chat's own port.

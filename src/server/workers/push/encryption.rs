@@ -1,12 +1,12 @@
 //! The encryption of a notification for one browser (RFC 8291), as one record of `aes128gcm` (RFC 8188).
 //!
-//! All primitives are those of `ring`. The crates for Web Push bring a second elliptic curve and a second AES, some 40 packages.
+//! All primitives are those of `aws-lc-rs`. The crates for Web Push bring a second elliptic curve and a second AES, some 40 packages.
 
+use aws_lc_rs::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use aws_lc_rs::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_ephemeral};
+use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
+use aws_lc_rs::rand::{SystemRandom, generate};
 use p256::ecdsa::VerifyingKey;
-use ring_crypto::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
-use ring_crypto::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_ephemeral};
-use ring_crypto::hkdf::{HKDF_SHA256, Salt};
-use ring_crypto::rand::{SystemRandom, generate};
 
 /// The size that the header names. It must exceed that of the record.
 const RECORD_BYTES: u32 = 4096;
@@ -20,10 +20,11 @@ pub(super) fn encrypt(plain: &[u8], browser: &[u8], auth: &[u8; 16]) -> Option<V
     let private = EphemeralPrivateKey::generate(&ECDH_P256, &random).ok()?;
     let own = private.compute_public_key().ok()?;
     let salt: [u8; 16] = generate(&random).ok()?.expose();
-    agree_ephemeral(private, &UnparsedPublicKey::new(&ECDH_P256, browser.as_bytes()), |shared| {
-        seal(plain, shared, [browser.as_bytes(), own.as_ref()], auth, &salt)
+    let peer = UnparsedPublicKey::new(&ECDH_P256, browser.as_bytes());
+    agree_ephemeral(private, peer, (), |shared| {
+        seal(plain, shared, [browser.as_bytes(), own.as_ref()], auth, &salt).ok_or(())
     })
-    .ok()?
+    .ok()
 }
 
 /// Section 3.4 of RFC 8291, from the `shared` secret of the two public keys on.

@@ -81,7 +81,7 @@ pub(super) fn check(
     };
     let header = jsonwebtoken::decode_header(jwt).ok();
     let header = header.filter(|it| it.alg.family() != AlgorithmFamily::Hmac);
-    let header = header.ok_or("the token is no JWT with the algorithm RSA, ECDSA or EdDSA")?;
+    let header = header.ok_or("the token is no JWT with one of the algorithms RS256 to RS512, PS256 to PS512, ES256, ES384 and EdDSA")?;
     let mut rules = Validation::new(header.alg);
     rules.set_required_spec_claims(match purpose {
         Purpose::Info => &["sub"][..],
