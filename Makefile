@@ -32,7 +32,9 @@ ifeq ($(wildcard $(DEBUG_FOLDER)/incremental/roundtable-*)$(shell find src -type
 build test: export CARGO_INCREMENTAL ?= 0
 endif
 PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
-SERVER_OPTIONS = --design $(call quote,$(DESIGN)) $(if $(filter --no-discovery,$(OPTIONS)),,--discovery-port '$(DISCOVERY)') $(OPTIONS)
+# The lessons need no accounts. The design ring admits guests by itself.
+GUESTS = $(if $(filter ring,$(DESIGN))$(filter --guests%,$(OPTIONS)),,--guests yes)
+SERVER_OPTIONS = --design $(call quote,$(DESIGN)) $(if $(filter --no-discovery,$(OPTIONS)),,--discovery-port '$(DISCOVERY)') $(GUESTS) $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 LIST = echo 'make TARGET [VARIABLE=VALUE ...]' && awk -f make/help.awk
 

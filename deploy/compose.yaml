@@ -20,6 +20,8 @@ x-server: &server
     ROUNDTABLE_KEY: ${ROUNDTABLE_KEY:-}
     # The number of servers that found the cluster. It is needed because no peers are listed.
     ROUNDTABLE_BOOTSTRAP_EXPECT: ${ROUNDTABLE_BOOTSTRAP_EXPECT:-3}
+    # The client of this demonstration has no account.
+    ROUNDTABLE_GUESTS: ${ROUNDTABLE_GUESTS:-yes}
     ROUNDTABLE_ROOMS: ${ROUNDTABLE_ROOMS:-lobby}
     RUST_LOG: ${LOG:-info},roundtable::client=off
     # For `backups try`.
@@ -48,7 +50,6 @@ x-server: &server
     ROUNDTABLE_FILE_QUOTA:
     ROUNDTABLE_FILES_AT:
     ROUNDTABLE_FRAME_BYTES_MAX:
-    ROUNDTABLE_GUESTS:
     ROUNDTABLE_HEALTH_CHECK_INTERVAL_MS:
     ROUNDTABLE_HEALTH_CHECK_TIMEOUT_MS:
     ROUNDTABLE_HEARTBEAT_INTERVAL_MS:

@@ -118,6 +118,8 @@ spec:
               value: /run/secrets/roundtable/cluster.key
             - name: ROUNDTABLE_DESIGN
               value: raft
+            - name: ROUNDTABLE_GUESTS
+              value: "yes"
             - name: ROUNDTABLE_ROOMS
               value: lobby
             # The names of the service for clients. Add the name under which browsers reach it from outside.

@@ -28,7 +28,7 @@ operate() { "$program" "$@" --connect "$addresses"; }
 start() {
     number=$1
     shift
-    "$program" server --design raft --guests no --no-discovery --peers "$addresses" --id "n$number" \
+    "$program" server --design raft --no-discovery --peers "$addresses" --id "n$number" \
         --listen "$(address_of "$number")" --data "$data/n$number" "$@" </dev/null >>"$data/n$number.log" 2>&1 &
     eval "pid$number=$!"
 }

@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use access::Access;
 pub(crate) use link::Link;
 use plan::Planner;
-use posts::Sender;
+use posts::{Revisions, Sender};
 use records::{Export, ImportError};
 use report::Report;
 
@@ -40,8 +40,13 @@ use crate::domain::ids::Name;
 /// The most people and rooms of a request. For each of them, a server checks the rights of all its clients.
 const DIRECTORY_ITEMS: usize = 16;
 
+/// The ids of people in these formats are their user names, which another chat gives to other people.
+const OTHER_CHAT: &str = "this export has user names of an earlier import, but none of its messages, so these may be other people. \
+    If it comes from another chat, add --source NAME. If it comes from the same chat, add --same-chat";
+
 /// What the operator has chosen.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Options {
     /// Tells the exports of different teams apart, whose ids may be equal.
     pub(crate) source: String,
@@ -51,6 +56,10 @@ pub(crate) struct Options {
     pub(crate) is_dry: bool,
     /// Whether new messages may reach people whom the export keeps out: see [`access`].
     pub(crate) allows_more_readers: bool,
+    /// Whether messages stay that the other chat has deleted since an earlier import.
+    pub(crate) keeps_deleted: bool,
+    /// Whether the ids of the export are sure to mean the same people as in earlier imports of this `source`.
+    pub(crate) is_same_chat: bool,
     /// The time, in milliseconds since 1970. Earlier timers fire at once.
     pub(crate) now_ms: u64,
 }
@@ -74,12 +83,13 @@ pub(crate) struct Imported {
     pub(crate) waiting: Vec<(Name, String)>,
 }
 
-/// Imports `export` through `link`.
+/// Imports `export` through `link`. Before it changes anything, `may_delete` must accept the number of messages that it would delete.
 pub(crate) fn run(
     export: &mut dyn Export,
     link: &mut Link,
     options: &Options,
     progress: Progress,
+    may_delete: &dyn Fn(usize) -> Result<(), ImportError>,
 ) -> Result<Imported, ImportError> {
     let mut survey = link.survey()?;
     let access = Access::of(&survey);
@@ -87,10 +97,28 @@ pub(crate) fn run(
     export.read(&mut planner)?;
     let (mut plan, spool) = planner.finish()?;
     let sorted = &spool.sort().map_err(spool_fault)?;
+    let mut revisions = Revisions::find(&mut plan, sorted, link)?;
+    let has_earlier_posts = plan.unmet.values().any(|count| *count > 0);
+    if plan.report.known.people > 0
+        && has_earlier_posts
+        && !(revisions.is_continuation || options.is_same_chat)
+    {
+        return Err(ImportError(OTHER_CHAT.into()));
+    }
+    if options.keeps_deleted {
+        revisions.keep_deleted(&mut plan);
+    } else if !options.is_dry && revisions.count_deleted() > 0 {
+        may_delete(revisions.count_deleted())?;
+    }
     posts::compare(&mut plan, sorted, export, link)?;
     plan.report.rights = access.differences(&plan);
     plan.items.iter().for_each(|item| plan.report.note_extra(item, options.now_ms));
     let timers = plan.items.extract_if(.., |item| matches!(item, ImportItem::Timer(..))).collect();
+    plan.report.is_dry = options.is_dry;
+    let file_bytes_max = survey.file_bytes_max;
+    // First, because the directory may disable a sender or archive a room, and then no edit is taken.
+    let real = (!options.is_dry).then_some(&mut *link);
+    Sender { plan: &mut plan, sorted, export, link: real, file_bytes_max }.revise(revisions)?;
     if !options.is_dry {
         for few in std::mem::take(&mut plan.items).chunks(DIRECTORY_ITEMS) {
             few.iter().try_for_each(|item| link.push(item.clone()))?;
@@ -102,9 +130,8 @@ pub(crate) fn run(
             later.check(&plan, sorted)?;
         }
     }
-    plan.report.is_dry = options.is_dry;
     (0..sorted.repeated).for_each(|_| plan.report.left_out.add("copies of other messages", ""));
-    let (real, file_bytes_max) = ((!options.is_dry).then_some(&mut *link), survey.file_bytes_max);
+    let real = (!options.is_dry).then_some(&mut *link);
     let mut sender = Sender { plan: &mut plan, sorted, export, link: real, file_bytes_max };
     let sent = emoji::send_all(&mut sender)
         .and_then(|()| sender.send_all(options.now_ms, progress))

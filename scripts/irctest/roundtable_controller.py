@@ -57,8 +57,7 @@ class RoundtableController(BaseServerController, DirectoryBasedController):
             cmd += options("My.Little.Server", f"{hostname}:{port}", f"{hostname}:{port}", self.directory)
         if websocket_port:
             cmd += ["--listen-irc", f"{websocket_hostname}:{websocket_port}"]
-        if password:
-            cmd += ["--guests", "no"]
+        cmd += ["--guests", "no" if password else "yes"]
         self.proc = self.execute(cmd)
         if password:
             self._add_account("foo", password)

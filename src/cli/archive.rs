@@ -91,7 +91,7 @@ fn find_room(
             [] => format!("there is no room {typed:?}"),
             several => {
                 let both = several.iter().map(described).collect::<Vec<_>>().join(", or ");
-                format!("{typed:?} can mean {both}; give a name or a title that only one room has")
+                format!("{typed:?} can mean {both}; say which one you mean, as in id:NAME")
             }
         },
     ))

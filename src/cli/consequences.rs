@@ -43,6 +43,11 @@ pub(crate) struct Consent {
 }
 
 impl Consent {
+    /// For a command that has a dry run of its own.
+    pub(super) fn given(yes: bool) -> Self {
+        Self { yes, dry_run: false, other_command: None }
+    }
+
     /// The flags in `given`, whose command may lack them.
     pub(super) fn of(given: &ArgMatches) -> Self {
         let flag = |id| given.try_get_one::<bool>(id).is_ok_and(|value| value == Some(&true));

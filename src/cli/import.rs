@@ -13,10 +13,12 @@ use clap::{Parser, ValueEnum};
 
 use super::args::ConnectArgs;
 use super::connect::{Servers, failure, named_cluster, operator};
+use super::consequences::Consent;
 use super::output::{note_down, say, show};
 use super::{Outcome, page_link, user};
 use crate::config::outbound::OutboundSettings;
 use crate::domain::content::mail::Email;
+use crate::domain::content::plan::Plan;
 use crate::domain::ids::Name;
 use crate::domain::outbound::Outbound;
 use crate::domain::visible::visible_lines;
@@ -31,7 +33,7 @@ Examples:
   roundtable import slack export.zip --invitations links.csv      import, and make a link for each person
   roundtable import mattermost export.zip --same anna.berg=anna   anna.berg has the account anna already
 
-Running it again creates no duplicates.";
+Running it again creates no duplicates, and applies the edits and deletions of a later export.";
 
 /// Import a team's history from Slack, Mattermost or Roundtable into a running cluster
 #[derive(Clone, Debug, Parser)]
@@ -54,6 +56,15 @@ pub(crate) struct ImportArgs {
     /// In a repeated import, add messages even if more people can read them here than in the export
     #[arg(long)]
     allow_more_readers: bool,
+    /// In a repeated import, keep the messages that the other chat has deleted since
+    #[arg(long)]
+    keep_deleted: bool,
+    /// In a repeated import, delete those messages without asking
+    #[arg(long, conflicts_with = "keep_deleted")]
+    yes: bool,
+    /// The export comes from the same Mattermost or Roundtable server as an earlier one, although they share no message
+    #[arg(long)]
+    same_chat: bool,
     /// Map a person of the export to an existing account, which then gets the person's private messages
     #[arg(long, value_name = "PERSON[=ACCOUNT],…", value_delimiter = ',', value_parser = same)]
     same: Vec<(String, Name)>,
@@ -128,12 +139,24 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
         same: args.same.clone(),
         is_dry: args.dry_run,
         allows_more_readers: args.allow_more_readers,
+        keeps_deleted: args.keep_deleted,
+        is_same_chat: args.same_chat
+            || !args.source.is_empty()
+            || matches!(args.format, Source::Slack),
         now_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
     };
     let mut meter = Meter { is_terminal: stderr().is_terminal(), shown: None };
-    let imported = import::run(&mut *export, &mut link, &options, &mut |stage, done, total| {
-        meter.show(stage, done, total);
-    });
+    let may_delete = |count| {
+        let loss = format!(
+            "This deletes messages that an earlier import has brought, and that this export lacks: {count}."
+        );
+        let notes = ["--dry-run names some of them, and --keep-deleted keeps them.".into()].into();
+        let plan = Plan { losses: vec![loss], notes, ..Plan::default() };
+        let accepted = plan.carry_out(Consent::given(args.yes), &servers, || Ok(Outcome::Done));
+        accepted.map(drop).map_err(|error| ImportError(error.to_string()))
+    };
+    let progress = &mut |stage, done, total| meter.show(stage, done, total);
+    let imported = import::run(&mut *export, &mut link, &options, progress, &may_delete);
     meter.clear();
     let Imported { report, waiting } = imported.map_err(failed)?;
     show!("{}", visible_lines(&report.to_string()));

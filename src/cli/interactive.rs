@@ -322,7 +322,6 @@ impl TerminalClient {
             utc_offset_min: Some(now.offset().seconds() / 60),
             time_zone: now.time_zone().iana_name().map(Into::into),
             typed: true,
-            strict: true,
             ..SearchRequest::default()
         });
         Ok(())

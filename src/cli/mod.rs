@@ -297,7 +297,7 @@ fn client(mut args: ClientOptions) -> Result<Outcome, StartError> {
     names::find_first_room(
         &client,
         &mut args,
-        if is_terminal { Prefer::Title } else { Prefer::Id },
+        if is_terminal { Prefer::Title } else { Prefer::Neither },
     )?;
     if is_terminal && !args.one_message {
         interactive::chat(client.into(), &args)

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::args::ClientOptions;
-use super::args::client::{LOBBY, warn_if_converted};
+use super::args::client::warn_if_converted;
 use super::connect::Servers;
 use super::warn;
 use crate::client::status_query::ask;
 use crate::client::{ChatClient, QueryError};
 use crate::domain::Message;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
-use crate::domain::ids::Name;
+use crate::domain::ids::{LOBBY, Name};
 use crate::domain::input::name::{room, user};
 use crate::error::StartError;
 
@@ -71,20 +71,10 @@ fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, St
 /// Replaces `name` by the id of the room that `typed` means to an operator.
 pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Result<(), StartError> {
     let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
-    settle_room(name, typed, found)
-}
-
-/// The same for a room that must exist.
-pub(super) fn find_known_room(
-    name: &mut Name,
-    typed: &str,
-    servers: &Servers,
-) -> Result<(), StartError> {
-    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
     replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
-/// Replaces a title in `--room` by the id of its room.
+/// Replaces a title in `--room` by the id of its room. Only a guest makes a room by naming it.
 pub(super) fn find_first_room(
     client: &ChatClient,
     args: &mut ClientOptions,
@@ -97,34 +87,23 @@ pub(super) fn find_first_room(
     let reply = |question: Message| client.exchange(question, ANSWER_LIMIT).ok().flatten();
     let question = (client.design() != "ring").then(|| Resolve::one(Sought::Room, typed, prefer));
     let found = question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
-    settle_room(&mut args.room, typed, found)
-}
-
-/// Replaces `name` by the room that was `found`. Words that nearly are the title of a private room make no public room: they may be a slip.
-/// Without an answer the name stays, and the servers refuse one that is a title.
-fn settle_room(name: &mut Name, typed: &str, found: Option<Resolved>) -> Result<(), StartError> {
-    let given = name.clone();
-    let is_near =
-        found.iter().flat_map(|found| &found.found).any(|meaning| meaning.is_near_private_title);
-    // Scripts make up names such as `ci.prod` and `2027`.
-    let has_words = typed.trim().contains(|c: char| !c.is_ascii_graphic());
+    let given = args.room.clone();
+    // Without an answer the name stays, and the servers refuse one that is a title.
     if let Some(found) = found
-        && !replace(name, typed, found)?
+        && !replace(&mut args.room, typed, found)?
+        && args.room.as_str() != LOBBY
     {
-        if is_near && has_words {
+        if client.has_password() {
             return Err(StartError::Other(format!(
-                "found no room {typed:?}, but a private room has a similar title; check the title, or give a name such as {name} to make a public room"
+                "you can see no room {typed:?}; check the name, or make the room first"
             )));
         }
-        // The lobby exists from its first visitor on, so its name is no slip.
-        if name.as_str() != LOBBY {
-            warn(&format!(
-                "found no room {typed:?}; a new name makes a public room, which everybody can read"
-            ));
-        }
+        warn(&format!(
+            "found no room {typed:?}; a new name makes a public room, which everybody can read"
+        ));
     }
-    if *name == given {
-        warn_if_converted(typed, name);
+    if args.room == given {
+        warn_if_converted(typed, &args.room);
     }
     Ok(())
 }

@@ -52,11 +52,11 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     }
     let proxies = trusted_proxies(&config)?;
     let (outbound, mut shared) = (config.outbound.read()?, config.given.read()?);
-    // The package has another default.
+    // The default depends on the design.
     shared.extend(rules.text("guests").map(|guests| ("guests".into(), Setting::Value(guests))));
     let started = Arc::new(Started::new(&config, &shared)?);
     if started.has_provider() && rules.takes_guests {
-        log::warn!("--oidc-issuer without --guests no: public rooms are open without a sign-on");
+        log::warn!("--oidc-issuer with --guests yes: public rooms are open without a sign-on");
     }
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");

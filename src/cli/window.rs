@@ -150,6 +150,7 @@ impl Window {
         self.rooms.retain(|name| name != room);
         self.rooms.push(room.into());
         self.is_outside = false;
+        self.shown.change_room();
         let unread = self.unread.remove(room).unwrap_or_default();
         let mut text = String::new();
         if !unread.is_empty() {

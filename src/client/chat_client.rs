@@ -160,6 +160,11 @@ impl ChatClient {
         &self.inner.settings.username
     }
 
+    /// Whether the user logs in to an account.
+    pub(crate) fn has_password(&self) -> bool {
+        self.inner.settings.password.is_some()
+    }
+
     /// The design of the cluster, such as `ring`. Empty before the first connection.
     pub fn design(&self) -> String {
         self.inner.state.lock().session.design.clone()

@@ -87,7 +87,7 @@ impl ServerSettings {
         let mut reachable = addresses.filter(|(_, address)| !is_loopback(address));
         let Some((flag, address)) = reachable.next() else { return Ok(None) };
         if self.key.is_some() {
-            let warning = "anyone who reaches this server can read its public rooms as a guest; to prevent that, use --guests no";
+            let warning = "anyone who reaches this server can read its public rooms as a guest; --guests no prevents that";
             return Ok(self.chat.rules().takes_guests.then(|| warning.into()));
         }
         if self.insecure {

@@ -24,6 +24,9 @@ pub(crate) use old::renewed;
 use old::renewed_incarnation;
 pub(crate) use old::{Named, renewed_id};
 
+/// The room in which the page and the terminal begin. Every chat has it, although it is stored only from its first member or message on.
+pub(crate) const LOBBY: &str = "lobby";
+
 /// Longest name of a node, a room or a user, in characters.
 pub(crate) const NAME_CHARS_MAX: usize = 64;
 

@@ -196,7 +196,7 @@ pub struct Forget {
 pub enum Erase {
     /// Drops the old messages of the entry's room (`--retain-room`).
     Old(Forget),
-    /// Deletes the message at this index of the entry's room, because its account was removed.
+    /// Deletes the message at this index of the entry's room, because its account was removed, or a later export lacks it.
     Message(u64),
     /// All messages are deleted of the account that the entry at this index has removed.
     Finished(u64),

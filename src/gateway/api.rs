@@ -80,8 +80,11 @@ pub(crate) trait Server {
     /// The account that has `token`, as far as this server has applied the log.
     fn owner_of(&self, token: TokenId) -> Option<String>;
 
-    /// Whether a room has this id, and no private room of another site can have it as its title.
+    /// Whether a room has this id, and no other room has it as its title.
     fn is_plain_room(&self, room: &str) -> bool;
+
+    /// Whether `name` means a person, or any room but `own`, whoever may know of it.
+    fn is_name_of_other(&self, name: &str, own: &str) -> bool;
 
     /// A secret value that is the same for all JWTs of the account `name`.
     fn salt_of(&self, name: &str) -> Option<TokenId>;
@@ -201,6 +204,22 @@ pub(super) fn serve(
     conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
 }
 
+/// The parameters that a request may have in its query. A mistyped one could change where a message goes.
+fn parameters_of(method: &str, path: &[&str]) -> &'static [&'static str] {
+    match (method, path) {
+        ("GET", ["search"]) => &["q", "similar", "before"],
+        ("GET", ["events"]) => &["rooms", "memberships", "after"],
+        ("GET", ["people"]) => &["q", "after"],
+        ("GET", ["rooms"] | ["rooms", _, "members"] | ["rooms", _, "threads", _]) => &["after"],
+        ("GET", ["rooms", _, "pins"] | ["me", "saved"]) => &["before"],
+        ("GET", ["rooms", _, "messages"]) => &["after", "before", "limit"],
+        ("POST", ["rooms", _, "messages"]) => &["thread"],
+        ("POST", ["rooms", _, "files"]) => &["name", "text", "thread", "unchanged"],
+        ("PUT", ["me", "timers", _]) => &["at", "room"],
+        _ => &[],
+    }
+}
+
 #[expect(clippy::match_same_arms, reason = "the arms are grouped by path")]
 #[expect(clippy::too_many_lines, reason = "one table, with a row for each path")]
 fn route(call: &mut Call) -> Result<Answer, ApiError> {
@@ -217,6 +236,9 @@ fn route(call: &mut Call) -> Result<Answer, ApiError> {
     let parts: Vec<String> = parts.map(decoded).collect::<Result<_, _>>()?;
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
     let method = if head.request.method == Method::Head { "GET" } else { &head.method };
+    if call.bearer().is_ok() {
+        call.must_have_only(parameters_of(method, &parts))?;
+    }
     let allowed = match (method, &parts[..]) {
         ("GET", ["openapi.json"]) => {
             return Ok(Response::new(200, "application/json", OPENAPI.into()).into());
@@ -307,8 +329,8 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
-    let _ = (hooks::text_of((data, ""), &Imported::new()), rooms::parse_change(data));
-    let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
+    let _ = (hooks::parse_payload((data, ""), &Imported::new()), rooms::parse_change(data));
+    let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json, messages::OF_POST));
     let _ = commands::Reply::parse(data, true);
     slack::play(data);
     if let Ok(positions) = positions::Positions::parse(&text) {

@@ -11,7 +11,10 @@ use super::records::ImportError;
 use crate::client::QueryError;
 use crate::client::status_query::{connected, is_safe, refused, wait_for};
 use crate::config::is_loopback;
-use crate::domain::content::import::{FoundPost, Import, ImportItem, PostKey, StoredPart, Survey};
+use crate::domain::content::import::{
+    Appended, FoundPost, Import, ImportItem, Listing, PostKey, PostRevision, StoredPart,
+    StoredPost, StoredPosts, Survey,
+};
 use crate::domain::content::{ClusterStatus, FilePath, Upload};
 use crate::domain::ids::Name;
 use crate::domain::{ClusterName, Index, Kind, Message};
@@ -136,6 +139,44 @@ impl Link {
         key: PostKey,
     ) -> Result<Vec<StoredPart>, ImportError> {
         Ok(self.find(source, key)?.parts)
+    }
+
+    /// The imported messages of the room `source`, once the log is applied up to `as_of`.
+    pub(super) fn list(
+        &mut self,
+        source: &str,
+        as_of: Index,
+    ) -> Result<Vec<StoredPost>, ImportError> {
+        let (mut all, mut next) = (Vec::new(), Some(0));
+        while let Some(after) = next {
+            let list = Some(Listing { room: source.into(), after, as_of });
+            let page: StoredPosts = self
+                .ask(&Import { list, ..Import::default() })?
+                .content
+                .parse()
+                .map_err(unexpected)?;
+            all.extend(page.posts);
+            next = page.next;
+        }
+        Ok(all)
+    }
+
+    /// Has the leader append `revisions`. Returns the index of the last entry.
+    pub(super) fn revise(&mut self, revisions: &[PostRevision]) -> Result<Index, ImportError> {
+        let (mut last, mut rest) = (0, revisions);
+        while !rest.is_empty() {
+            let mut bytes = 0;
+            let fits = |it: &&PostRevision| {
+                let is_space = bytes < BATCH_BYTES;
+                bytes += 1000 + it.edit.as_ref().map_or(0, |(_, text)| text.len());
+                is_space
+            };
+            let revisions: Vec<_> = rest.iter().take_while(fits).cloned().collect();
+            rest = &rest[revisions.len()..];
+            let answer = self.ask(&Import { revisions, ..Import::default() })?;
+            last = answer.content.parse::<Appended>().map_err(unexpected)?.index;
+        }
+        Ok(last)
     }
 
     fn find(&mut self, source: String, key: PostKey) -> Result<FoundPost, ImportError> {

@@ -83,6 +83,11 @@ impl Export for Mattermost {
             // This pass takes about a fifth of the time.
             sink.progress(done.min(size), size.saturating_mul(5));
             let (kind, body) = parts(line)?;
+            if kind == "version" {
+                let scope = &parse(line.as_bytes(), VALUES_MAX)?["info"]["additional"];
+                directory.is_scoped =
+                    ["team_name", "channel_name"].iter().any(|name| !text(&scope[name]).is_empty());
+            }
             if is_post(&kind) {
                 Ok(())
             } else {

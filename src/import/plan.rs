@@ -334,7 +334,9 @@ impl Sink for Planner<'_> {
             }));
             Some(name)
         };
-        self.limit(&person, &source, name.as_deref().unwrap_or_default(), exists);
+        if !(is_known && person.is_only_author) {
+            self.limit(&person, &source, name.as_deref().unwrap_or_default(), exists);
+        }
         let (kind, is_disabled, is_colleague) =
             (person.kind, person.is_disabled, person.is_colleague());
         let email = (!exists && !person.is_bot && !is_disabled).then_some(person.email);

@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 
 pub(super) use self::earlier::{Earlier, Fate, compare};
+pub(super) use self::revisions::Revisions;
 use super::link::Link;
 use super::plan::{Plan, TIME_MAX_MS};
 use super::records::{self, Attachment, Export, FILES_OF_OTHERS, ImportError, Post};
@@ -22,6 +23,7 @@ use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
 
 mod earlier;
 mod postponed;
+mod revisions;
 
 /// The longest text of one message, in bytes. Its sender can still edit it.
 const TEXT_BYTES_MAX: usize = 60 * 1024;

@@ -118,6 +118,8 @@ pub(crate) struct Person {
     /// Whether it was deactivated, or belongs to another organisation. An admin may enable it later, so its `kind` still counts.
     pub(crate) is_disabled: bool,
     pub(crate) needs_factor: bool,
+    /// Whether the export has it only as an author, so that the account of an earlier import keeps its rights.
+    pub(crate) is_only_author: bool,
 }
 
 impl Person {
@@ -216,6 +218,8 @@ pub(crate) struct Post {
     /// For a reply: whether it also went to the room.
     pub(crate) is_in_room: bool,
     pub(crate) is_pinned: bool,
+    /// Whether it only holds the place of a deleted message, for the replies to that.
+    pub(crate) is_tombstone: bool,
     /// When it was last edited.
     pub(crate) edited_ms: Option<u64>,
     pub(crate) reactions: Vec<Reaction>,

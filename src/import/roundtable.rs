@@ -137,6 +137,7 @@ fn person(
     }: ArchivedPerson,
 ) -> Person {
     Person {
+        is_only_author: false,
         name: id.clone(),
         id,
         display_name,
@@ -207,6 +208,7 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         .into_iter()
         .flat_map(|it| it.by.into_iter().map(move |by| Reaction { emoji: it.emoji.clone(), by }));
     let post = Post {
+        is_tombstone: false,
         room: line.room,
         id: line.id.to_string(),
         sender: line.by,

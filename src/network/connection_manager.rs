@@ -427,6 +427,10 @@ impl Network for ConnectionManager {
         }
     }
 
+    fn is_relayed(&self, conn: ConnId) -> bool {
+        self.connection(conn).is_some_and(|conn| conn.is_relayed())
+    }
+
     fn answers_late(&self, conn: ConnId) -> bool {
         self.connection(conn).is_some_and(|conn| conn.is_translated())
     }

@@ -168,6 +168,12 @@ impl TCPConnection {
         *self.forwarded.get().unwrap_or(&self.peer)
     }
 
+    /// Whether a proxy or a page may have made the connection for somebody else, so that its address says nothing about its user.
+    pub(super) fn is_relayed(&self) -> bool {
+        self.forwarded.get().is_some()
+            || matches!(self.framing(), Framing::WebSocket | Framing::BinaryWebSocket)
+    }
+
     /// The address of the socket's other end, even if that is a proxy.
     pub(super) fn socket_peer(&self) -> SocketAddr {
         self.peer

@@ -87,6 +87,11 @@ pub trait Network: Transport {
         None
     }
 
+    /// Whether `conn` is a WebSocket, or has come through a proxy.
+    fn is_relayed(&self, _conn: ConnId) -> bool {
+        false
+    }
+
     /// The current use of each limit on connections, memory and threads, by name.
     fn limits(&self) -> Vec<(&'static str, Limit)> {
         Vec::new()

@@ -1,9 +1,9 @@
 //! The query language.
 //!
 //! ```text
-//!   tea "green leaves" from:bob in:lobby after:2026-01-31
-//!    │         │       └─ filters. One without a value is left out. An invalid one counts as words,
-//!    │         │          unless the request is strict
+//!   tea "green leaves" -milk from:bob in:lobby after:2026-01-31
+//!    │         │         │    └─ filters. One without a value is left out, and an invalid one is refused
+//!    │         │         └─ no message that this word or phrase would find
 //!    │         └─ these whole words, in this order
 //!    └─ a word that begins so. After those hits come the messages with a similar word
 //! ```
@@ -36,15 +36,13 @@ const HAS: [&str; 3] = ["file", "link", "file-or-quote"];
 /// The most words of a display name or a title that has no quotes.
 const NAME_WORDS_MAX: usize = 4;
 
-/// How a query is read. Each way includes the one before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// How a query is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
     /// A program has written the query.
     Exact,
     /// A person has typed it, so a name may have several words.
     Typed,
-    /// An invalid filter is refused.
-    Strict,
 }
 
 /// Why a query is refused.
@@ -87,6 +85,8 @@ pub(crate) struct Query {
     pub(super) phrases: Vec<Phrase>,
     /// The words such as `c++` that must occur with their signs.
     pub(super) signed: Vec<String>,
+    /// What must not occur. The index does not know them: each candidate is checked.
+    excluded: Vec<Self>,
     /// The number of words in the phrases, as [`WORDS_MAX`] counts them.
     word_count: usize,
     mentioned: Mentioned,
@@ -124,7 +124,8 @@ impl Query {
     /// The query in a chat without titles and display names.
     #[cfg(any(test, fuzzing))]
     pub(crate) fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
-        Self::resolve(text, user, (None, utc_offset_min), Reading::Exact, &|_, _| Vec::new())
+        let ids_of = |_, name: &str| Vec::from_iter(Name::is_valid(name).then(|| name.into()));
+        Self::resolve(text, user, (None, utc_offset_min), Reading::Exact, &ids_of)
     }
 
     /// Parses the `text` of `user`, whose dates are those of `zone`. Without one, they are `utc_offset_min` minutes ahead of UTC.
@@ -143,7 +144,7 @@ impl Query {
             .and_then(|minutes| Offset::from_seconds(minutes * 60).ok())
             .ok_or(QueryFault::NoTimeZone)?;
         let (zone, mut query) = (&zone.unwrap_or(offset.to_time_zone()), Self::default());
-        let (is_typed, is_strict) = (reading >= Reading::Typed, reading == Reading::Strict);
+        let is_typed = reading == Reading::Typed;
         // Phones type curly quotes. A quote that is not closed reaches to the end.
         let mut parts = text.split(['"', '“', '”', '„', '＂']);
         while let Some(part) = parts.next() {
@@ -154,10 +155,15 @@ impl Query {
                     terms.split_at(if is_typed { words_of_name(terms, ids_of) } else { 1 });
                 let term = taken.join(" ");
                 let small = term.to_ascii_lowercase();
-                let is_slip = is_strict && names_no_room(&small, ids_of);
-                if is_slip || query.add_filter(&small, user, zone, ids_of).is_none() {
-                    fault_of_filter(&term).filter(|_| is_strict).map_or(Ok(()), Err)?;
-                    query.add_phrase(&term, true);
+                if names_no_room(&small, ids_of)
+                    || query.add_filter(&small, user, zone, ids_of).is_none()
+                {
+                    fault_of_filter(&term).map_or(Ok(()), Err)?;
+                    // `--force` is a word.
+                    match term.strip_prefix('-').filter(|word| !word.starts_with('-')) {
+                        Some(word) => query.exclude(word, true),
+                        None => query.add_phrase(&term, true),
+                    }
                 }
                 terms = rest;
             }
@@ -165,11 +171,20 @@ impl Query {
             let key = part.rsplit(char::is_whitespace).next().unwrap_or_default();
             let key = with_narrow_signs(key).to_ascii_lowercase();
             let is_name = ["from:", "from:@", "@", "in:", "in:#", "in:@", "#"].contains(&&*key);
-            let term = key + &quoted.to_ascii_lowercase();
-            if !is_name || query.add_filter(&term, user, zone, ids_of).is_none() {
-                fault_of_filter(&term).filter(|_| is_strict && is_name).map_or(Ok(()), Err)?;
+            let term = format!("{key}{}", quoted.to_ascii_lowercase());
+            if key == "-" {
+                query.exclude(quoted, false);
+            } else if !is_name || query.add_filter(&term, user, zone, ids_of).is_none() {
+                fault_of_filter(&term).filter(|_| is_name).map_or(Ok(()), Err)?;
                 query.add_phrase(quoted, false);
             }
+        }
+        if !query.excluded.is_empty()
+            && (Self { excluded: Vec::new(), word_count: 0, ..query.clone() }).is_empty()
+        {
+            return Err(QueryFault::Filter(sentence!(
+                "a word with a minus only leaves messages out; add a word or a filter, or put it in quotes"
+            )));
         }
         if query.word_count + query.senders.len() + query.rooms.len() > WORDS_MAX {
             return Err(QueryFault::TooManyWords);
@@ -198,6 +213,13 @@ impl Query {
         let is_open = may_be_open && last.chars().count() > 1;
         let asked = words.len();
         self.phrases.push(Phrase { words, is_open, is_loose: may_be_open, asked, written });
+    }
+
+    fn exclude(&mut self, text: &str, may_be_open: bool) {
+        let mut unwanted = Self::default();
+        unwanted.add_phrase(text, may_be_open);
+        self.word_count += unwanted.word_count;
+        self.excluded.extend((!unwanted.is_empty()).then_some(unwanted));
     }
 
     /// Returns `None` if `term` is no filter.
@@ -280,6 +302,10 @@ impl Query {
             || !allows(&self.rooms, &msg.room_id)
             || !is_in_time
             || !self.has.iter().all(|it| has(msg, it))
+            || self
+                .excluded
+                .iter()
+                .any(|it| it.marks_among(msg, parsed, &|_, _, _| false).is_some())
         {
             return None;
         }
@@ -381,7 +407,12 @@ fn names_no_room(term: &str, ids_of: Resolver) -> bool {
 
 /// Why `term` is no valid filter, if it has the key of one.
 fn fault_of_filter(term: &str) -> Option<QueryFault> {
-    Some(QueryFault::Filter(match &*term.split_once(':')?.0.to_ascii_lowercase() {
+    let key = if term.starts_with("-@") || term.starts_with("-#") {
+        "-in"
+    } else {
+        term.split_once(':')?.0
+    };
+    Some(QueryFault::Filter(match &*key.to_ascii_lowercase() {
         "from" => sentence!(
             "nobody has the name after from:; to look for these words, put them in quotes"
         ),
@@ -392,7 +423,8 @@ fn fault_of_filter(term: &str) -> Option<QueryFault> {
         "after" | "before" => sentence!(
             "after: and before: take a date such as 2026-01-31; to look for these words, put them in quotes"
         ),
-        "-from" | "-in" | "-has" | "on" | "during" | "is" | "to" | "with" => {
+        "-from" | "-in" | "-has" | "-after" | "-before" | "on" | "during" | "is" | "to"
+        | "with" => {
             sentence!(
                 "the only filters are from:, in:, has:, after: and before:; to look for these words, put them in quotes"
             )
@@ -481,7 +513,7 @@ mod tests {
         let zone = (TimeZone::tzif(name, rules).ok(), 60);
         let text = "after:2026-07-15 before:2026-12-15";
         let query =
-            Query::resolve(text, "alice", zone, Reading::Strict, &|_, _| Vec::new()).unwrap();
+            Query::resolve(text, "alice", zone, Reading::Typed, &|_, _| Vec::new()).unwrap();
         let ms =
             |time: &str| time.parse::<jiff::Timestamp>().unwrap().as_millisecond().try_into().ok();
         assert_eq!(
@@ -504,11 +536,10 @@ mod tests {
                 "FROM:Bob @eve #lobby in:@bob",
                 r##"("@bob" OR "@eve") AND ("#lobby" OR "#bob+carol")"##,
             ),
-            ("-no* NEAR(x", r#""no"* AND "near x""#),
+            ("--no* -so NEAR(x", r#""no"* AND "near x""#),
             ("from: in:@ # \"\" * ;--", ""),
-            ("#42 before:2026-02-30", r#""42"* AND "before 2026 02 30"*"#),
-            ("from:me has:files has:tea", r#""has tea"* AND "+file" AND ("@carol")"#),
-            ("in:alice+bob", r#""in alice bob"*"#),
+            ("#42 note:this", r#""42"* AND "note this"*"#),
+            ("from:me has:files", r#""+file" AND ("@carol")"#),
             (
                 "from：ｂｏｂ　＃lobby ｈａｓ：ｆｉｌｅ ＂ｔｅａ＂",
                 r##""tea" AND "+file" AND ("@bob") AND ("#lobby")"##,
@@ -551,18 +582,26 @@ mod tests {
         let marks = |text| parse(text).marks(&chat, "");
         assert_eq!(marks("tea"), Some(vec![(8, 14), (22, 25)]));
         assert_eq!(marks("\"green tea\" green"), Some(vec![(2, 7), (16, 25)]));
-        assert_eq!(marks("@bob"), Some(vec![]));
-        for other in ["pot", "tea @eve", "tea #books", "\"tea green\"", "tea milk"] {
+        assert_eq!(marks("@bob -pot -\"tea green\""), Some(vec![]));
+        for other in [
+            "tea -GREE",
+            "tea -\"green tea\"",
+            "pot",
+            "tea @eve",
+            "tea #books",
+            "\"tea green\"",
+            "tea milk",
+        ] {
             assert_eq!(marks(other), None, "{other}");
         }
     }
 
     #[test]
-    fn a_typed_filter_is_understood_whole_or_refused() {
+    fn a_filter_is_understood_whole_or_refused() {
         let ids_of = |_, name: &str| {
             Vec::from_iter(name.eq_ignore_ascii_case("anna berg").then(|| "aberg".into()))
         };
-        let typed = |text| Query::resolve(text, "alice", (None, 0), Reading::Strict, &ids_of);
+        let typed = |text| Query::resolve(text, "alice", (None, 0), Reading::Typed, &ids_of);
         assert_eq!(typed("from:Anna Berg budget"), Query::parse("from:aberg budget", "alice", 0));
         for text in [
             "after:yesterday",
@@ -570,13 +609,16 @@ mod tests {
             "has:pdf",
             "in:loby",
             "-from:bob",
+            "tea -@bob",
+            "-tea",
+            "in:alice+bob",
             "on:2026-12-30",
             "from:Zoë",
             "in:\"No Room\"",
         ] {
             assert!(matches!(typed(text), Err(QueryFault::Filter(_))), "{text}");
-            let lenient = Query::resolve(text, "alice", (None, 0), Reading::Typed, &ids_of);
-            assert_eq!(lenient, Query::parse(text, "alice", 0), "{text}");
+            let exact = Query::resolve(text, "alice", (None, 0), Reading::Exact, &ids_of);
+            assert_eq!(exact, typed(text), "{text}");
         }
         assert!(typed("\"after:yesterday\" #12 note:this").is_ok());
     }

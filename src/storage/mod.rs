@@ -27,6 +27,7 @@ pub(crate) mod recovery;
 
 mod places;
 
+pub(crate) mod location;
 pub(crate) mod packed_bytes;
 pub mod snapshot;
 pub(crate) mod uploads;

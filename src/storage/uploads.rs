@@ -11,12 +11,13 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::files;
 use super::identity::FILES;
+use super::location::{self, Location};
 use crate::domain::Index;
 use crate::domain::content::FileHash;
 use crate::domain::hash::Hash;
@@ -68,6 +69,17 @@ impl Uploads {
         (size, expected): (u64, Option<FileHash>),
         source: &mut dyn Read,
     ) -> io::Result<FileHash> {
+        self.write_upload(number, (size, expected), Location::Keep, source)
+    }
+
+    /// The same for a file as its sender has it. The hash is that of the stored bytes.
+    pub(crate) fn write_upload(
+        &self,
+        number: Index,
+        (size, expected): (u64, Option<FileHash>),
+        location: Location,
+        source: &mut dyn Read,
+    ) -> io::Result<FileHash> {
         match files::create_folder(&self.0) {
             Ok(()) => File::open(self.data_folder())?.sync_all()?,
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
@@ -76,7 +88,7 @@ impl Uploads {
         let mut part = tempfile::Builder::new().prefix(PART).tempfile_in(&self.0)?;
         files::give_to_owner_of_folder(part.as_file(), part.path())?;
         let (mut written, mut synced) = (0, 0);
-        let hash = hash_of(source.take(size), |chunk| {
+        let mut hash = hash_of(source.take(size), |chunk| {
             part.write_all(chunk)?;
             written += chunk.len() as u64;
             if written - synced >= UNSYNCED_BYTES_MAX {
@@ -87,6 +99,10 @@ impl Uploads {
         })?;
         if written < size {
             return Err(ErrorKind::UnexpectedEof.into());
+        }
+        if location == Location::Remove && location::remove(part.as_file_mut())? {
+            part.rewind()?;
+            hash = hash_of(&mut part, |_| Ok(()))?;
         }
         if expected.is_some_and(|expected| expected != hash) {
             return Err(io::Error::new(

@@ -210,10 +210,11 @@ pub fn markdown(data: &[u8]) {
     }
 }
 
-/// Reads a text for its mentions, as a header Range, as the path of a file, and as its name.
+/// Reads a text for its mentions, as a header Range, as the path of a file, and as its name. Reads its bytes as a photo.
 pub fn sharing(data: &[u8]) {
-    use crate::domain::ticket::{PREFIX, Ticket};
+    use crate::domain::ticket::{PREFIX, Purpose, Ticket};
 
+    crate::storage::location::check(data);
     let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
     crate::domain::shown_names::check(&text);
     let marked = crate::domain::mentions::exact::with_marks(&text, &["ann"].into());
@@ -228,7 +229,7 @@ pub fn sharing(data: &[u8]) {
     }
     assert_eq!(Ticket::parse(&format!("{PREFIX}{text}"), &key), None);
     assert_eq!(crate::server::replicated_log::login::move_code::MoveCode::parse(&text, &key), None);
-    let ticket = Ticket::of_session(33, "478f", 0);
+    let ticket = Ticket { file: 33, purpose: Purpose::download(0), holder: "478f" };
     let path = ticket.to_path(&text, &key);
     let (read, name) = Ticket::parse(&path, &key).expect("a path that was given out");
     assert!(

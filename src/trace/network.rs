@@ -127,6 +127,10 @@ impl Network for Traced<'_> {
         self.cm.local_addr(conn)
     }
 
+    fn is_relayed(&self, conn: ConnId) -> bool {
+        self.cm.is_relayed(conn)
+    }
+
     fn has_key(&self, conn: ConnId) -> bool {
         self.cm.has_key(conn)
     }

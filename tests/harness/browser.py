@@ -65,6 +65,7 @@ def firefox_options(profile):
     nowhere |= {"http": "127.0.0.1", "http_port": 9, "ssl": "127.0.0.1", "ssl_port": 9}
     prefs = {f"network.proxy.{name}": value for name, value in nowhere.items()}
     prefs |= {"network.trr.mode": 5, "network.captive-portal-service.enabled": False, "network.connectivity-service.enabled": False}
+    prefs |= {"browser.download.folderList": 2, "browser.download.dir": str(profile.parent / "Downloads")}
     prefs |= {"ui.primaryPointerCapabilities": 6, "ui.allPointerCapabilities": 6}
     return {"moz:firefoxOptions": {"binary": shutil.which("firefox-esr"), "args": ["-headless", "-profile", str(profile)], "prefs": prefs}}
 
@@ -79,7 +80,8 @@ class Browser:
 
     def __init__(self, home, authority=None, prefs=None, is_phone=False):
         self.profile, self.prefs, self.is_phone, self.session = home / "profile", prefs, is_phone, ""
-        self.origins = set()
+        self.origins, self.downloads = set(), home / "Downloads"
+        self.downloads.mkdir(parents=True)
         self.profile.mkdir(parents=True)
         if authority:
             store = self.profile if IS_FIREFOX else home / ".pki/nssdb"

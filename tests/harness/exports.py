@@ -28,7 +28,7 @@ def slack(folder, more=()):
         said(0, "U2", "*Lunch* at noon, <@U1>?", reactions=[{"name": "tada", "users": ["U1"]}, {"name": "our-logo", "users": ["U3"]}]),
         said(1, "U1", "yes", thread_ts=f"{THEN}.000100"),
         said(2, "U3", "see you"),
-        *(said(100 + at, "U3", text) for at, text in enumerate(more)),
+        *(said(100 + at, "U3", text) for at, text in enumerate(more) if text is not None),
     ]
     entries = {
         "users.json": [{"id": key, "name": name, "profile": {"email": f"{name}@example.org"}} for key, name in people.items()],

@@ -44,6 +44,9 @@ def listens(host, port):
 
 
 class Server:
+    # Most tests need no account. False leaves the choice to the program.
+    takes_guests = True
+
     def __init__(self, name, host, folder, port=None):
         self.name, self.ip = name, socket.getaddrinfo(host, 0)[0][4][0]
         self.port = port or free_port(self.ip)
@@ -53,7 +56,9 @@ class Server:
     def start(self, env=ENV, program=None, data=None, **options):
         own = ["--id", self.name, "--listen", self.listen, "--advertise", self.address, "--data", data or self.folder / self.name]
         with open(self.folder / f"{self.name}.log", "ab") as log:
-            command = [program or PROGRAM, "server", "--no-discovery", *own, *self.flags]
+            says_who_chats = any(str(flag).startswith(("--guests", "--config")) for flag in self.flags)
+            guests = [] if says_who_chats or not self.takes_guests else ["--guests", "yes"]
+            command = [program or PROGRAM, "server", "--no-discovery", *own, *guests, *self.flags]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env, **options)
 
     def kill(self):

@@ -129,12 +129,21 @@ class SignOn(WithMock):
         self.assertEqual(join(server, "bob", of_link), "WRONG_PASSWORD")
         self.refused(sign_on(server, mock, "ann", ["bob", of_link]), "another account")
         self.assertEqual(sign_on(server, mock, "robert", ["bob", of_link])["name"], "bob")
-        self.assertEqual([join(server, "bob", it) for it in (PASSWORD, of_browser, of_bot)], ["WRONG_PASSWORD", "WRONG_PASSWORD", "in"])
+        self.assertEqual([join(server, "bob", it) for it in (PASSWORD, of_browser, of_bot)], ["WRONG_PASSWORD"] * 3)
         invitation = ["cem", self.chat.invite("cem").rpartition(":")[2]]
         self.assertEqual(sign_on(server, mock, "ann", invitation, sub="new")["name"], "cem")
         self.refused(sign_on(server, mock, "eve", invitation), "has ended")
         self.chat.operate("user", "passwd", "ann", "--invite")
         self.refused(sign_on(server, mock, "ann"), "another account has your name")
+
+    def test_a_removed_person_returns_only_by_invitation(self):
+        server, mock = self.start(), self.mock
+        sign_on(server, mock, "eve")
+        self.chat.operate("user", "remove", "eve")
+        self.restart(server, server.flags)
+        self.refused(sign_on(server, mock, "eve", preferred_username="other"), "your account was removed")
+        invitation = ["eva", self.chat.invite("eva").rpartition(":")[2]]
+        self.assertEqual([sign_on(server, mock, "eve", link)["name"] for link in (invitation, None)], ["eva"] * 2)
 
     def test_any_server_finishes_a_login_and_takes_jwts_also_with_a_new_key(self):
         self.start(hosts=THREE)

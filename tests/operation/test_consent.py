@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 from tests.harness.bots import Bot
+from tests.harness.exports import slack
 from tests.harness.machines import MachineCase, run, tokens_in
 from tests.harness.pebble import Pebble, enter_namespace
 from tests.harness.servers import ENV, PROGRAM, ROOT, Cluster, until
@@ -14,7 +15,7 @@ from tests.operation.test_settings import let_pass
 
 # The commands that can lose something, by the test that runs them.
 LOSING = {
-    "test_one_machine": ["init", "run", "settings set", "settings unset", "user remove", "key seal"],
+    "test_one_machine": ["init", "run", "settings set", "settings unset", "user remove", "key seal", "import"],
     "test_a_lost_majority": ["recover", "join"],
     "test_sites": ["room move", "user move", "site remove", "site resume", "backups take-over"],
     "test_time": ["confirm-time", "upgrade finish"],
@@ -23,7 +24,7 @@ LOSING = {
 # All other commands, by the reason.
 HARMLESS = {
     "only reads": "status, explain, top, audit, export, verify, version, completions, member list, settings show, user list, site list, backups list, backups try, certificates list",
-    "only adds": "server, client, invite, import, member add, user add, user enable, user token, site link, site address, site keep, backups now",
+    "only adds": "server, client, invite, member add, user add, user enable, user token, site link, site address, site keep, backups now",
     "keeps the present certificates": "certificates start, certificates retry, certificates renew",
     "replaces nothing that its result lacks": "backup, restore, key create",
     "names the one right or login that it ends": "factor, user passwd, user role, user disable, user revoke",
@@ -74,6 +75,8 @@ class Consent(MachineCase):
         self.asks(chat.operate, "settings set", "retain", "1s")
         self.asks(chat.operate, "settings unset", "backup-to")
         self.asks(chat.operate, "user remove", "bot", "--messages")
+        chat.operate("import", "slack", slack(self.folder(), ["a slip", "the end"]))
+        self.asks(chat.operate, "import", "slack", slack(self.folder(), [None, "the end"]))
         self.asks(chat.set_up, "init", "--backup-to", "none")
         chat.close()
         self.asks(run, "key seal", chat.data, "--old-key-file", chat.key)

@@ -104,6 +104,9 @@ impl Server {
         hide_options(&mut command);
         command.args(["server", "--id", &self.id, "--listen", &self.address.to_string(), "--data"]);
         command.arg(&self.data).args(&self.args);
+        if !self.args.iter().any(|arg| arg.starts_with("--guests") || arg.starts_with("--config")) {
+            command.arg("--guests=yes");
+        }
         command
     }
 

@@ -1,4 +1,5 @@
 // Keeps a copy of the page, so that it opens while its server is dead and connects to another one. Shows pushed notifications.
+// Loads shared files, so that their addresses need no secret.
 //
 // The server fills in the three constants. So each version of the files is another worker, which replaces the former one and its copy.
 
@@ -14,6 +15,8 @@ const PAGE = self.registration.scope;
 const CACHE = `${PAGE} ${VERSION}`;
 // A server that is silent for this long may be stopped.
 const WAIT_MS = 1500;
+// How long a tab gets to find a server that gives it a ticket.
+const TICKET_MS = 15_000;
 
 async function install() {
   const page = await fetch(PAGE, { cache: "no-cache" });
@@ -44,6 +47,33 @@ async function freshPage(request) {
 
 async function file(request) {
   return (await caches.match(request, { cacheName: CACHE })) ?? fetch(request);
+}
+
+/** Rejects unless the user of `tab` may read the file. @param {{postMessage: Function}} tab @param {number} number @returns {Promise<string>} */
+function ticketFrom(tab, number) {
+  const { port1, port2 } = new MessageChannel();
+  tab.postMessage({ file: number }, [port2]);
+  return new Promise((resolve, reject) => {
+    port1.onmessage = ({ data }) => (data ? resolve(data) : reject());
+    setTimeout(reject, TICKET_MS);
+  });
+}
+
+/** Loads a file from the server that a tab is connected to. @param {{request: Request, clientId: string}} event @param {number} number */
+async function sharedFile({ request, clientId }, number) {
+  const tabs = (await self.clients.matchAll({ type: "window" })).filter(({ url }) => url.split(/[?#]/)[0] === PAGE);
+  const own = tabs.filter(({ id }) => id === clientId);
+  const address = await Promise.any((own.length > 0 ? own : tabs).map((tab) => ticketFrom(tab, number))).catch(() => undefined);
+  // The server asks for a login.
+  if (!address) return request.mode === "navigate" ? fetch(request) : Response.error();
+  const { search } = new URL(request.url);
+  // A browser may end its worker during a long download.
+  if (search === "?save") return Response.redirect(address);
+  const [, folder, ticket, name] = /^(.*)\/([^/]+)\/([^/]*)$/.exec(address);
+  const headers = { "Roundtable-Ticket": ticket, ...(request.headers.has("Range") && { Range: request.headers.get("Range") }) };
+  const answer = await fetch(`${folder}/${number}/${name}${search}`, { headers });
+  // A player refuses a part of its file that comes from another server, unless the answer is the worker's own.
+  return new Response(answer.body, answer);
 }
 
 /**
@@ -77,6 +107,7 @@ self.addEventListener("fetch", (event) => {
   const [url] = event.request.url.split(/[?#]/);
   if (url === PAGE) event.respondWith(freshPage(event.request));
   else if (url.startsWith(`${PAGE}${VERSION}/`)) event.respondWith(file(event.request));
+  else if (url.startsWith(PAGE) && /^files\/\d+$/.test(url.slice(PAGE.length))) event.respondWith(sharedFile(event, Number(url.split("/").at(-1))));
 });
 self.addEventListener("push", (event) => event.waitUntil(showPushed(event.data.json()).then(showBadge)));
 self.addEventListener("notificationclick", (event) => {

@@ -11,11 +11,8 @@ use crate::cli::warn;
 use crate::config;
 use crate::config::options::{bytes, choice, millis, number};
 use crate::domain::content::mail::Email;
-use crate::domain::ids::{Name, NameFault};
+use crate::domain::ids::{LOBBY, Name, NameFault};
 use crate::domain::input::{name, yes_or_no};
-
-/// The room that a client joins unless it is given another.
-pub(crate) const LOBBY: &str = "lobby";
 
 /// The login name, and the number of the terminal: two terminals of one user get two names.
 pub(crate) fn default_name() -> Name {
@@ -50,7 +47,7 @@ pub(crate) struct ClientOptions {
     /// Your name, unique in the cluster, or the e-mail address of your account [default: login name and terminal number]
     #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user_or_address)]
     pub(crate) name: Name,
-    /// Room to join, by its name or title
+    /// Room to join, by its name or title; id:NAME means only the name
     #[arg(long, default_value = LOBBY, value_parser = name::room)]
     pub(crate) room: Name,
     /// Number of earlier messages to show first [default: 50]

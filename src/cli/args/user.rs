@@ -130,7 +130,7 @@ pub(crate) enum AccountCommand<A: Args> {
         #[arg(long)]
         messages: bool,
     },
-    /// Print a new token that logs in like the password, for a bot
+    /// Print a new token for a bot. Only an operator can make one for a person; it ends with that person's password
     Token {
         /// The user name, or the display name
         #[arg(value_parser = name::user)]

@@ -70,8 +70,8 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         Command::ConfirmTime(_) | Command::Upgrade(_) => Ok(None),
         Command::User(options) => of_user(options),
         Command::Invite(_) => HARMLESS,
-        // Its own `--dry-run` prints its report.
-        Command::Import(_) => HARMLESS,
+        // It makes its plan itself, from the export.
+        Command::Import(_) => Ok(None),
         Command::Restore { .. } | Command::Export(_) => HARMLESS,
         Command::Settings(_) => OF_SETTINGS,
         Command::Backups(command) => of_backups(command),

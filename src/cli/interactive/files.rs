@@ -21,8 +21,6 @@ const PATH_LIMIT: Duration = Duration::from_secs(15);
 const STORE_LIMIT: Duration = Duration::from_secs(130);
 /// How often each server is tried.
 const ROUNDS: usize = 3;
-/// The endings of pictures and videos. Only the chat page removes a location.
-const CAMERA_ENDINGS: &str = "avif dng gif heic heif jpeg jpg jxl mov mp4 png tif tiff webp";
 
 impl TerminalClient {
     /// `/upload PATH`: shares a file in this room.
@@ -35,10 +33,6 @@ impl TerminalClient {
         let mut file = File::open(&path).map_err(unreadable)?;
         let upload = Upload { name: name.clone(), size, ..Upload::default() };
         let reserved = self.path_for(Message::of(Kind::Upload, "").with_content(&upload))?;
-        let ending = path.extension().unwrap_or_default();
-        if CAMERA_ENDINGS.split(' ').any(|it| ending.eq_ignore_ascii_case(it)) {
-            say!("* this file is sent as it is, and may contain the location where it was taken");
-        }
         say!("* uploading {}…", size_text(size));
         let stored = self.at_any_server(|conn, host| {
             file.rewind()?;
@@ -73,9 +67,14 @@ impl TerminalClient {
         let failed = |error| format!("not saved in {}: {error}", folder.display());
         let mut part = tempfile::NamedTempFile::new_in(folder).map_err(failed)?;
         let asked = Message::of(Kind::Download, "");
-        let FilePath { path, .. } =
-            self.path_for(asked.with_content(&FileNumber { file: shared.file }))?;
+        let asked = asked.with_content(&FileNumber { file: shared.file });
+        let mut path = self.path_for(asked.clone())?.path;
+        let mut is_repeat = false;
         self.at_any_server(|conn, host| {
+            // The path of a download lasts only a minute.
+            if std::mem::replace(&mut is_repeat, true) {
+                path = self.path_for(asked.clone()).map_err(io::Error::other)?.path;
+            }
             let mut body = transfer::get(conn, host, &path, part.stream_position()?)?;
             io::copy(&mut body, &mut part)?;
             if body.left > 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }

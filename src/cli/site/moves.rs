@@ -96,7 +96,7 @@ pub(crate) fn find_subjects(
         let mut name = if is_room { name::room(typed) } else { name::user(typed) }
             .map_err(|it| StartError::Usage(it.to_string()))?;
         if is_room {
-            names::find_known_room(&mut name, typed, servers)
+            names::find_room(&mut name, typed, servers)
         } else {
             names::find_account(&mut name, typed, servers)
         }?;

@@ -154,6 +154,7 @@ impl Window {
     }
 
     /// The message with this `number`. Without one, the last message in the open room: the user's `own`, or else that of another user.
+    /// That is refused if a message of another room or conversation was shown later, because the user may mean either.
     pub(in crate::cli) fn chosen(
         &self,
         number: Option<u64>,
@@ -164,6 +165,13 @@ impl Window {
             Some(number) => self.shown.find(|it| it.number == number),
             None => self.shown.find(|it| is_here(it) && own == (it.sender == self.username)),
         };
+        let latest = self.shown.last_numbered(|it| it.sender != self.username);
+        if let Some(latest) = latest.filter(|it| number.is_none() && !own && !is_here(it)) {
+            let (number, sender) = (latest.number, plain(&latest.sender));
+            return Err(format!(
+                "the latest message, #{number} of {sender}, is not in this room; name a message by its number"
+            ));
+        }
         match (found, number) {
             (Some(found), _) if own && found.sender != self.username => {
                 Err(format!("#{} is a message of {}", found.number, plain(&found.sender)))

@@ -53,6 +53,7 @@ pub(super) struct Shown {
     /// By their numbers.
     messages: VecDeque<Numbered>,
     last_number: u64,
+    number_before_room: u64,
     details: BTreeMap<Index, Details>,
 }
 
@@ -85,6 +86,18 @@ impl Shown {
     /// The newest message that is `wanted`.
     pub(super) fn find(&self, wanted: impl Fn(&Numbered) -> bool) -> Option<&Numbered> {
         self.messages.iter().filter(|message| wanted(message)).max_by_key(|message| message.index)
+    }
+
+    /// Notes that the user opens a room.
+    pub(super) fn change_room(&mut self) {
+        self.number_before_room = self.last_number;
+    }
+
+    /// The `wanted` message that got its number last, since the user opened the present room.
+    pub(super) fn last_numbered(&self, wanted: impl Fn(&Numbered) -> bool) -> Option<&Numbered> {
+        let mut recent =
+            self.messages.iter().rev().take_while(|it| it.number > self.number_before_room);
+        recent.find(|message| wanted(message))
     }
 
     pub(super) fn details(&self, index: Index) -> Option<&Details> {

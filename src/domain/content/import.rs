@@ -29,6 +29,59 @@ pub(crate) struct Import {
     /// Asks instead for the index of an imported post, by the source of its room and its key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) find: Option<(String, PostKey)>,
+    /// Asks instead for [`StoredPosts`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) list: Option<Listing>,
+    /// Asks the leader instead to make these changes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) revisions: Vec<PostRevision>,
+}
+
+/// The answer to [`Import::revisions`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Appended {
+    /// That of the last entry, which may not be committed yet.
+    pub(crate) index: Index,
+}
+
+/// Names a page of the imported messages of a room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Listing {
+    /// The source of the room.
+    pub(crate) room: String,
+    pub(crate) after: Index,
+    /// The server must have applied the log up to this index.
+    pub(crate) as_of: Index,
+}
+
+/// The answer to [`Import::list`].
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct StoredPosts {
+    pub(crate) posts: Vec<StoredPost>,
+    /// Where the next page begins, unless the room has ended.
+    pub(crate) next: Option<Index>,
+}
+
+/// An imported message that is not deleted.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StoredPost {
+    pub(crate) index: Index,
+    pub(crate) key: PostKey,
+    pub(crate) by: String,
+    /// When it was last edited, in the other chat or here. 0 for never.
+    pub(crate) edited_ms: u64,
+    /// The CRC-32 of its text.
+    pub(crate) checksum: u32,
+}
+
+/// What has happened to an imported message in the other chat.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PostRevision {
+    /// The source of its room.
+    pub(crate) room: String,
+    pub(crate) index: Index,
+    /// Its sender and its new text. `None` if it was deleted.
+    pub(crate) edit: Option<(String, String)>,
 }
 
 impl Import {

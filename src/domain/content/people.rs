@@ -120,4 +120,7 @@ pub(crate) struct Device {
     /// Whether the requester has logged in with it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_this: bool,
+    /// Whether an operator or an admin has made the token.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_given: bool,
 }

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::is_zero;
 use crate::domain::{Kind, Message};
 
+/// Marks a name as the id of a room, so that no title can stand for it: `id:sales`.
+pub(crate) const ID_MARK: &str = "id:";
+
 /// What a text names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -22,9 +25,9 @@ pub(crate) enum Prefer {
     /// For what a person types.
     #[default]
     Title,
-    /// For what a program sends.
+    /// For an id that a server has given out.
     Id,
-    /// Both rooms fit.
+    /// For the destination of a program: both rooms fit.
     Neither,
 }
 
@@ -54,7 +57,15 @@ pub(crate) struct Resolved {
 impl Resolved {
     /// The [only] id in the answer about one `name`.
     pub(crate) fn only(mut self, name: &str) -> Result<Option<String>, String> {
-        only(name, self.found.pop().unwrap_or_default().ids)
+        let Meaning { ids, is_other_title, .. } = self.found.pop().unwrap_or_default();
+        if is_other_title {
+            let marked: Vec<String> = ids.iter().map(|id| format!("{ID_MARK}{id}")).collect();
+            return Err(format!(
+                "{name:?} is the name of one room and the title of another; say which one you mean, as in {}",
+                marked.join(" or ")
+            ));
+        }
+        only(name, ids)
     }
 }
 
@@ -72,9 +83,9 @@ pub(crate) struct Meaning {
     /// In that answer to an operator: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) messages: u64,
-    /// In the answer for a single name: whether it may be the mistyped title of a private room that the asker knows.
+    /// With [`Prefer::Neither`]: whether the name is the id of one room and the title of another, which the asker may not know.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_near_private_title: bool,
+    pub(crate) is_other_title: bool,
 }
 
 /// The one of `ids`, if there is any. If `name` fits several, the error lists them.

@@ -6,9 +6,8 @@ use crate::domain::message::Message;
 
 /// SEARCH from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct SearchRequest {
-    /// What the user has typed: words, "phrases", `from:`, `in:`, `before:` and `after:`.
+    /// What the user has typed: words, "phrases", `-word`, `from:`, `in:`, `before:` and `after:`.
     pub query: String,
     /// `next` of the previous page. With an index, the page has only messages before it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -22,12 +21,9 @@ pub(crate) struct SearchRequest {
     /// Whether a person has typed the query. Then `in:` means a title rather than an id.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) typed: bool,
-    /// With `typed`: whether an invalid filter is refused. Otherwise it counts as words.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) strict: bool,
-    /// Whether to leave out the private rooms that the user may read only as an admin.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) as_member: bool,
+    /// Whether to leave out the private rooms that the user may read only as an admin. Default: yes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) as_member: Option<bool>,
     /// Whether to leave out the hits that have only a similar word.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exact: bool,

@@ -8,6 +8,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::trim;
 use crate::domain::checked::Fault;
+use crate::domain::content::resolve::ID_MARK;
 use crate::domain::ids::{Name, NameFault, name_fault, renewed_id};
 
 /// The name of a user who may exist: `Alice`, `@alice`, or one of version 0.1.
@@ -20,9 +21,9 @@ pub(crate) fn new_user(text: &str) -> Result<Name, NameFault> {
     without(text, '@').parse()
 }
 
-/// The name of a room: `Lobby`, `#lobby`, or one of version 0.1.
+/// The name of a room: `Lobby`, `#lobby`, `id:lobby`, or one of version 0.1.
 pub(crate) fn room(text: &str) -> Result<Name, NameFault> {
-    converted(without(text, '#'))
+    trim(text).strip_prefix(ID_MARK).map_or_else(|| converted(without(text, '#')), str::parse)
 }
 
 /// Whether [`user`] or [`room`] makes another name of `text` than people expect.
@@ -31,7 +32,7 @@ pub(crate) fn is_converted(text: &str, name: &Name) -> bool {
 }
 
 fn bare(text: &str) -> &str {
-    trim(text).trim_start_matches(['@', '#'])
+    trim(text).trim_start_matches(ID_MARK).trim_start_matches(['@', '#'])
 }
 
 fn without(text: &str, sign: char) -> &str {
@@ -85,7 +86,7 @@ mod tests {
 
     #[test]
     fn signs_spaces_and_case_do_not_matter() {
-        for text in ["lobby", "#Lobby", " #lobby\r", "\u{feff}LOBBY\u{200b}"] {
+        for text in ["lobby", "#Lobby", " #lobby\r", "id:lobby", "\u{feff}LOBBY\u{200b}"] {
             let name = room(text).unwrap();
             assert!(name.as_str() == "lobby" && !is_converted(text, &name), "{text:?}");
         }

@@ -13,6 +13,8 @@ use crate::gateway::web::request::{Head, Length};
 
 /// The longest Idempotency-Key, in bytes.
 const KEY_BYTES_MAX: usize = 1024;
+/// How much of an unknown name an error repeats, in bytes.
+const NAME_BYTES_SHOWN: usize = 64;
 
 /// A request that is being answered.
 pub(super) struct Call<'a, 'b, 'c> {
@@ -89,6 +91,13 @@ impl<'a, 'b> Call<'a, 'b, '_> {
         Ok(key)
     }
 
+    /// Refuses a query with a parameter that is not `known`.
+    pub(super) fn must_have_only(&self, known: &[&str]) -> Result<(), ApiError> {
+        let pairs = self.head.query.split('&').filter(|pair| !pair.is_empty());
+        let names = pairs.map(|pair| pair.split_once('=').map_or(pair, |(name, _)| name));
+        must_be_among("parameter", names, known)
+    }
+
     /// The parameter `name` of the query.
     pub(super) fn text(&self, name: &str) -> Result<Option<String>, ApiError> {
         form_value(&self.head.query, name)
@@ -112,6 +121,18 @@ pub(super) fn token_in(text: &str) -> Option<Token> {
     Token::parse(
         ["xoxb-", "xapp-"].iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text),
     )
+}
+
+/// Refuses the first of `names` that is not `known`. `what` is a noun, such as "field".
+pub(super) fn must_be_among<'n>(
+    what: &str,
+    mut names: impl Iterator<Item = &'n str>,
+    known: &[&str],
+) -> Result<(), ApiError> {
+    let Some(name) = names.find(|name| !known.contains(name)) else { return Ok(()) };
+    let known = if known.is_empty() { "none".into() } else { known.join(", ") };
+    let name = &name[..name.floor_char_boundary(NAME_BYTES_SHOWN)];
+    Err(ApiError::invalid(format!("there is no {what} {name:?}; this request takes {known}")))
 }
 
 /// Refuses the body that `curl -F` sends.

@@ -4,8 +4,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::ApiError;
+use super::call::must_be_among;
 use crate::domain::content::controls::{Control, Panel};
 use crate::gateway::slack_text::{Imported, label_element, of_webhook};
+
+const FIELDS: [&str; 9] =
+    ["id", "group", "label", "value", "options", "url", "style", "confirm", "line"];
 
 /// The labels of `controls` as one line of Markdown, which mentions nobody.
 fn labels_of<'a>(controls: impl Iterator<Item = &'a Control>) -> String {
@@ -16,6 +20,8 @@ fn labels_of<'a>(controls: impl Iterator<Item = &'a Control>) -> String {
 
 /// The panel for the field `listed`. Adds a line with the labels to `text`, unless that is a fetched text which still has its own.
 pub(super) fn panel_of(listed: &Value, text: &mut String) -> Result<Option<Box<Panel>>, ApiError> {
+    let fields = listed.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
+    must_be_among("field of a control", fields.map(|(name, _)| name.as_str()), &FIELDS)?;
     let controls = Option::<Vec<Control>>::deserialize(listed)
         .map_err(|error| ApiError::invalid(format!("in controls: {error}")))?;
     let Some(controls) = controls.filter(|controls| !controls.is_empty()) else { return Ok(None) };

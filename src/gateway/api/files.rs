@@ -8,14 +8,17 @@ use super::call::{Call, must_be_single, number_of, unread};
 use super::messages::{content, created};
 use super::{Answer, ApiError};
 use crate::domain::content::{FileNumber, FilePath, Upload};
+use crate::domain::ids::partners;
 use crate::domain::input::quantity::size_text;
 use crate::domain::{Kind, Message};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::transfer::Refused;
+use crate::storage::location::Location;
 
 /// The error for a transfer that the server has refused.
 pub(super) fn refused((status, reason): Refused) -> ApiError {
     let code = match status {
+        400 => "INVALID_FIELD",
         404 => "NOT_FOUND",
         507 => "STORAGE_FULL",
         _ => "NOT_READY",
@@ -46,11 +49,16 @@ fn spool(bot: &Bot, body: &mut dyn Read, most: u64) -> Result<(File, u64), ApiEr
 pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (name, caption, thread) = (call.text("name")?, call.text("text")?, call.number("thread")?);
     let (key, token, media_type) = (call.key()?, call.token()?, call.media_type());
+    let location =
+        if call.flag("unchanged")? == Some(true) { Location::Keep } else { Location::Remove };
     let mut bot = call.client.bot(token)?;
     must_be_single(&media_type)?;
     let name = name.ok_or_else(|| ApiError::invalid("the parameter name is missing"))?;
     let (room, most) = (bot.place(room)?, bot.client.facts().file_bytes_max);
     bot.must_know(&room)?;
+    if partners(&room).is_none() {
+        bot.must_exist(&room)?;
+    }
     let thread = thread.map(|root| (root, false));
     let (mut spooled, size) = match call.head.length {
         Length::Absent => (None, 0),
@@ -74,7 +82,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         Some(file) => file,
         None => call.body,
     };
-    let stored = bot.client.server.files().upload(&path, size, bytes).map_err(refused);
+    let stored = bot.client.server.files().upload(&path, size, location, bytes).map_err(refused);
     let posted = stored.and_then(|()| bot.post(&room, &content(&text, thread, &[file]), key));
     // A repeat has an earlier message, and that has its own file.
     if !posted.as_ref().is_ok_and(|index| *index > file) {

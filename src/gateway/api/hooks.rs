@@ -20,6 +20,7 @@ use crate::domain::Token;
 use crate::domain::content::reach::Missed;
 use crate::domain::input::json::{self, BODY_VALUES_MAX};
 use crate::domain::mentions::exact::without_marks;
+use crate::domain::shown_names::key_of;
 use crate::domain::webhook::PREFIX;
 use crate::gateway::slack_text;
 use crate::gateway::slack_text::{Imported, SlackId};
@@ -40,6 +41,7 @@ pub(super) fn serve(call: &mut Call) -> Answer {
         ("WAITING", _) => word(200, "ok"),
         ("INVALID_TOKEN", _) => word(404, "no_service"),
         ("NO_TEXT", _) => word(400, "no_text"),
+        ("WRONG_CHANNEL", _) => word(404, "channel_not_found"),
         ("WRONG_METHOD", _) => word(405, "invalid_method").with_header("Allow", "POST"),
         (_, 403 | 404) => word(403, "action_prohibited"),
         (_, 413) => word(413, "msg_too_long"),
@@ -71,7 +73,11 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     let content_type = call.content_type();
     let (mut bot, body) = call.bot_and_body(token)?;
     let most = bot.client.facts().frame_bytes_max;
-    let text = text_with_names(&bot, body, content_type)?;
+    let Payload { text, channel, .. } = payload_with_names(&bot, body, content_type)?;
+    if is_other_destination(&mut bot, &channel, &room)? {
+        let reason = "a webhook posts only into its own room; remove the field channel, or make a webhook there";
+        return Err(ApiError::new("WRONG_CHANNEL", reason));
+    }
     // Markdown can be several times as long as its source, and posting makes copies.
     if text.len() > most {
         let reason = format!("as Markdown, a text has at most {most} bytes (--frame-bytes-max)");
@@ -84,20 +90,51 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     Ok(bot.missed_by(&text, &room))
 }
 
-/// The message in `body`, with the names for its ids. No server is asked while a body is parsed, so that may happen twice.
-fn text_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<String, ApiError> {
-    let parse =
-        |imported| bot.client.seats.parse(&body, |body| text_of((body, content_type), &imported));
-    let (text, ids) = parse(Imported::new())?;
-    let imported = slack_ids::names_of(bot.client.server, ids);
-    if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
+/// Whether `channel` names a person, or another room than the webhook's `own`. Many tools must send some name, so one that fits nothing passes.
+fn is_other_destination(bot: &mut Bot, channel: &str, own: &str) -> Result<bool, ApiError> {
+    let (server, name) = (bot.client.server, channel.trim_start_matches('#'));
+    let key = key_of(name);
+    if key.is_empty()
+        || key == key_of(&server.title_of(own).0)
+        || key == own && server.is_plain_room(own)
+    {
+        return Ok(false);
+    }
+    if name.starts_with('@') {
+        return Ok(true);
+    }
+    if let Some(room) = slack_ids::destination_of(server, name, &bot.name) {
+        return Ok(room != own);
+    }
+    bot.catch_up()?;
+    Ok(server.is_name_of_other(name, own))
 }
 
-/// The message in `body`, and the ids in it that `imported` lacks. Its media type is ignored: `curl -d` calls JSON a form.
-pub(super) fn text_of(
+/// What a body asks for.
+#[derive(Debug)]
+pub(super) struct Payload {
+    text: String,
+    /// May be empty.
+    channel: String,
+    /// The ids in the text for which no name was given.
+    unknown: BTreeSet<SlackId>,
+}
+
+/// The payload in `body`, with the names for its ids. No server is asked while a body is parsed, so that may happen twice.
+fn payload_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<Payload, ApiError> {
+    let parse = |imported| {
+        bot.client.seats.parse(&body, |body| parse_payload((body, content_type), &imported))
+    };
+    let mut payload = parse(Imported::new())?;
+    let imported = slack_ids::names_of(bot.client.server, std::mem::take(&mut payload.unknown));
+    if imported.is_empty() { Ok(payload) } else { parse(imported) }
+}
+
+/// The payload in `body`. Its media type is ignored: `curl -d` calls JSON a form.
+pub(super) fn parse_payload(
     (body, content_type): (&[u8], &str),
     imported: &Imported,
-) -> Result<(String, BTreeSet<SlackId>), ApiError> {
+) -> Result<Payload, ApiError> {
     let body = decode(body).unwrap_or_else(|_| loose::text(body));
     let fields = form::fields(&body, content_type, FIELDS_MAX).unwrap_or_default();
     let part = fields.iter().find(|(name, _)| name == "payload").map(|(_, payload)| &**payload);
@@ -107,14 +144,18 @@ pub(super) fn text_of(
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
         parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
     })?;
-    let (text, ids) = slack_text::of_webhook(&payload, imported);
+    if !payload["thread_ts"].is_null() && payload["thread_ts"] != "" {
+        return Err(ApiError::invalid("a webhook cannot post into a thread; use chat.postMessage"));
+    }
+    let (text, unknown) = slack_text::of_webhook(&payload, imported);
     if text.trim().is_empty() {
         return Err(ApiError::new(
             "NO_TEXT",
             "the message is empty: text, blocks and attachments have nothing to show",
         ));
     }
-    Ok((text, ids))
+    let channel = payload["channel"].as_str().unwrap_or_default().trim().into();
+    Ok(Payload { text, channel, unknown })
 }
 
 /// The object in `json`, which may be [loose].
@@ -133,7 +174,7 @@ mod tests {
     use super::*;
 
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
-        Ok(super::text_of((body, ""), &Imported::new())?.0)
+        Ok(parse_payload((body, ""), &Imported::new())?.text)
     }
     use crate::system::text::tests::as_saved;
 

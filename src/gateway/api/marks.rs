@@ -38,7 +38,7 @@ pub(super) fn status(call: &mut Call) -> Result<Answer, ApiError> {
     let (mut bot, text) = if call.head.method == "DELETE" {
         (call.bot()?, String::new())
     } else {
-        draft_of(call).map(|(bot, draft)| (bot, draft.text))?
+        draft_of(call, &["text"]).map(|(bot, draft)| (bot, draft.text))?
     };
     let card = CardChange { status: Some(text.clone()), ..CardChange::default() };
     change.make(&mut bot, Message::of(Kind::Profile, "").with_content(&card), &text)

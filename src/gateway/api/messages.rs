@@ -3,18 +3,43 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, decoded, must_be_single, number_of};
+use super::call::{Call, decoded, must_be_among, must_be_single, number_of};
 use super::{Answer, ApiError, json};
 use super::{controls, mentions};
 use crate::domain::content::controls::{Panel, Revision, with_panel};
+use crate::domain::content::resolve::{ID_MARK, Sought};
 use crate::domain::content::{Deletion, React};
 use crate::domain::emoji::as_reaction;
+use crate::domain::ids::{LOBBY, partners};
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
 use crate::system::text::decode;
+
+/// The fields of a new message.
+pub(super) const OF_POST: &[&str] = &["text", "mentions", "controls", "thread", "in_room"];
+/// The further fields of a fetched message. A program may send that back with a new text.
+const OF_FETCHED: [&str; 17] = [
+    "id",
+    "room",
+    "sender",
+    "is_bot",
+    "similar",
+    "mentions",
+    "time",
+    "kind",
+    "edited",
+    "thread",
+    "in_room",
+    "controls",
+    "quotation",
+    "pinned",
+    "replies",
+    "reactions",
+    "files",
+];
 
 /// The body of a new message, or of an edit.
 #[derive(Debug)]
@@ -26,11 +51,11 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    /// Unless the body `is_json`, it is the text. `curl -d` calls that a form, but does not encode it.
-    pub(super) fn parse(body: &[u8], is_json: bool) -> Result<Self, ApiError> {
+    /// Unless the body `is_json`, it is the text. `curl -d` calls that a form, but does not encode it. JSON may have these `fields`.
+    pub(super) fn parse(body: &[u8], is_json: bool, fields: &[&str]) -> Result<Self, ApiError> {
         let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
         let draft = if is_json {
-            Self::of_json(&text)?
+            Self::of_json(&text, fields)?
         } else {
             Self {
                 text: text.trim_end_matches('\n').into(),
@@ -46,9 +71,16 @@ impl Draft {
         }
     }
 
-    fn of_json(body: &str) -> Result<Self, ApiError> {
+    fn of_json(body: &str, fields: &[&str]) -> Result<Self, ApiError> {
         let body: Value = parse(body.as_bytes(), BODY_VALUES_MAX)
             .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
+        let is_fetched = body["id"].is_number() && body["sender"].is_string();
+        let names = body.as_object().into_iter().flatten().map(|(name, _)| name.as_str());
+        must_be_among(
+            "field",
+            names.filter(|name| !(is_fetched && OF_FETCHED.contains(name))),
+            fields,
+        )?;
         let text =
             body["text"].as_str().ok_or_else(|| ApiError::invalid("text must be a string"))?;
         let thread = Some(&body["thread"]).filter(|it| !it.is_null());
@@ -62,15 +94,16 @@ impl Draft {
     }
 }
 
-/// The bot of `call`, and its body.
+/// The bot of `call`, and its body, which may have these `fields`.
 pub(super) fn draft_of<'a, 'b>(
     call: &'b mut Call<'a, '_, '_>,
+    fields: &[&str],
 ) -> Result<(Bot<'a, 'b>, Draft), ApiError> {
     let media_type = call.media_type();
     let (bot, body) = call.bot_and_body(call.token()?)?;
     must_be_single(&media_type)?;
     let is_json = media_type == "application/json";
-    let draft = bot.client.seats.parse(&body, |body| Draft::parse(body, is_json))?;
+    let draft = bot.client.seats.parse(&body, |body| Draft::parse(body, is_json, fields))?;
     Ok((bot, draft))
 }
 
@@ -100,12 +133,7 @@ impl Bot<'_, '_> {
     }
 
     /// Sends a CHAT with `content` to a room that exists, and returns its index when it is acknowledged.
-    pub(super) fn say(
-        &mut self,
-        room: &str,
-        content: &str,
-        key: Option<KeyedId>,
-    ) -> Result<Index, ApiError> {
+    fn say(&mut self, room: &str, content: &str, key: Option<KeyedId>) -> Result<Index, ApiError> {
         let id = key.map_or_else(new_id, |key| key.with(&new_id()));
         let chat = Message::of(Kind::Chat, &*self.name).with_id(id).in_room(room);
         let ack = self.ask(Message { content: content.into(), ..chat })?;
@@ -113,7 +141,18 @@ impl Bot<'_, '_> {
             .ok_or_else(|| ApiError::new("NOT_READY", "the message is stored, but its id is lost"))
     }
 
-    /// The same, but makes the room if there is none.
+    /// Refuses a room that does not exist, or that the bot may not know.
+    pub(super) fn must_exist(&mut self, room: &str) -> Result<(), ApiError> {
+        // The answer says why the bot may not enter a room.
+        self.ask(Message::of(Kind::Rooms, "").in_room(room))?;
+        if room == LOBBY || self.resolve(Sought::Room, &format!("{ID_MARK}{room}"))?.is_some() {
+            return Ok(());
+        }
+        let reason = format!("this account can see no room {room}; POST rooms makes one");
+        Err(ApiError::new("NOT_FOUND", reason))
+    }
+
+    /// Like `say`, also if the room has no message and no member yet, like the lobby of a new chat. It makes no other room.
     pub(super) fn post(
         &mut self,
         room: &str,
@@ -121,15 +160,9 @@ impl Bot<'_, '_> {
         key: Option<KeyedId>,
     ) -> Result<Index, ApiError> {
         match self.say(room, content, key) {
-            // A JOIN_ROOM makes the room, or says why the bot may not enter it.
-            Err(error) if error.code() == "NOT_FOUND" && !room.contains('+') => {
-                let join = Message::of(Kind::JoinRoom, "").in_room(room);
-                self.ask(join.with_content(&json!({ "history": 0 })))?;
-                let index = self.say(room, content, key);
-                if self.ask(Message::of(Kind::LeaveRoom, "").in_room(room)).is_err() {
-                    self.client.log_out();
-                }
-                index
+            Err(error) if error.code() == "NOT_FOUND" && partners(room).is_none() => {
+                self.must_exist(room)?;
+                self.inside(room, |bot| bot.say(room, content, key))
             }
             index => index,
         }
@@ -144,7 +177,10 @@ impl Bot<'_, '_> {
 
 pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (key, thread) = (call.key()?, call.number("thread")?);
-    let (mut bot, draft) = draft_of(call)?;
+    let (mut bot, draft) = draft_of(call, OF_POST)?;
+    if draft.thread.zip(thread).is_some_and(|(field, parameter)| field != parameter) {
+        return Err(ApiError::invalid("the field thread and the parameter thread differ"));
+    }
     let room = bot.place(room)?;
     let thread = draft.thread.or(thread);
     let content = content(&draft.text, thread.map(|root| (root, draft.in_room)), &[]);
@@ -210,7 +246,7 @@ impl<'a> Change<'a> {
 
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
-    let (mut bot, Draft { text, panel, .. }) = draft_of(call)?;
+    let (mut bot, Draft { text, panel, .. }) = draft_of(call, &["text", "mentions", "controls"])?;
     let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
     let whole = with_panel(&text, panel.as_deref());
     let edit = Revision {
@@ -268,13 +304,23 @@ mod tests {
     fn a_body_is_read_as_editors_save_it() {
         let text = "100% = a+b&c\n  grüß";
         for body in as_saved(&format!("{text}\n")) {
-            assert_eq!(Draft::parse(&body, false).unwrap().text, text);
+            assert_eq!(Draft::parse(&body, false, OF_POST).unwrap().text, text);
         }
-        for body in as_saved(&format!("{}\n", json!({ "text": text, "thread": null, "more": 1 }))) {
-            assert_eq!(Draft::parse(&body, true).unwrap().text, text);
+        for body in as_saved(&format!("{}\n", json!({ "text": text, "thread": null }))) {
+            assert_eq!(Draft::parse(&body, true, OF_POST).unwrap().text, text);
         }
         for wrong in [r#"["text"]"#, r#"{"text":" "}"#, r#"{"text":"a","thread":-1}"#, "{"] {
-            assert!(Draft::parse(wrong.as_bytes(), true).is_err(), "{wrong}");
+            assert!(Draft::parse(wrong.as_bytes(), true, OF_POST).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_field_is_refused_unless_it_is_one_of_a_fetched_message() {
+        let parse = |body: Value| Draft::parse(body.to_string().as_bytes(), true, OF_POST);
+        assert!(parse(json!({ "text": "a", "id": 3, "sender": "ci", "room": "b" })).is_ok());
+        for name in ["thread_ts", "room", "id"] {
+            let error = parse(json!({ "text": "a", name: 3 })).unwrap_err();
+            assert!(error.reason().starts_with(&format!("there is no field {name:?}")));
         }
     }
 }

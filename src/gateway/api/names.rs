@@ -1,14 +1,19 @@
-//! The rooms and people in a path. An id counts first, then a title or a display name, and then an id of Slack's API.
+//! The rooms and people in a path. A name is an id, a title or a display name, or else an id of Slack's API. One that fits two rooms is
+//! refused, unless it is [marked as an id](ID_MARK).
 
 use super::bot::{Bot, content_of};
 use super::{ApiError, slack_ids};
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::domain::content::resolve::{ID_MARK, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{Name, conversation, partner};
+use crate::domain::shown_names::key_of;
 use crate::gateway::slack_text::SlackId;
 
 impl Bot<'_, '_> {
     /// The room that `text` means, which may not exist yet.
     pub(super) fn room(&mut self, text: &str) -> Result<String, ApiError> {
+        if let Some(id) = text.strip_prefix(ID_MARK) {
+            return name_of(id);
+        }
         match name_of(text) {
             Ok(id) if self.client.server.is_plain_room(&id) => Ok(id),
             id => self.resolve(Sought::Room, text)?.map_or(id, Ok),
@@ -17,6 +22,9 @@ impl Bot<'_, '_> {
 
     /// The same, or a conversation.
     pub(super) fn place(&mut self, text: &str) -> Result<String, ApiError> {
+        if let Some(id) = text.strip_prefix(ID_MARK) {
+            return id_in(id, &self.name);
+        }
         let (id, own) = (id_in(text, &self.name), self.name.clone());
         let found = match (&id, text.strip_prefix('@')) {
             (Ok(id), other) if partner(id, &own).is_some() => other
@@ -31,10 +39,36 @@ impl Bot<'_, '_> {
         found.map_or(id, Ok)
     }
 
+    /// The room that people know as `name` now. Its id does not count, because a rename frees a name in Slack.
+    pub(super) fn room_shown_as(&mut self, name: &str) -> Result<String, ApiError> {
+        let (server, key) = (self.client.server, key_of(name));
+        let is_shown = |id: &String| {
+            let (title, _) = server.title_of(id);
+            key_of(if title.is_empty() { id } else { &title }) == key
+        };
+        if server.is_plain_room(&key) && is_shown(&key) {
+            return Ok(key);
+        }
+        let found = self.resolve_as(Sought::Room, name, Prefer::Title)?;
+        let unknown =
+            || ApiError::new("NOT_FOUND", "no room that this account may enter has this name now");
+        // A room that the bot does not know keeps its own refusal.
+        found.map_or_else(|| name_of(name), |id| Some(id).filter(is_shown).ok_or_else(unknown))
+    }
+
     pub(super) fn resolve(&mut self, of: Sought, text: &str) -> Result<Option<String>, ApiError> {
+        self.resolve_as(of, text, Prefer::Neither)
+    }
+
+    fn resolve_as(
+        &mut self,
+        of: Sought,
+        text: &str,
+        prefer: Prefer,
+    ) -> Result<Option<String>, ApiError> {
         // The name may just have been given at another server.
         self.catch_up()?;
-        let found: Resolved = content_of(&self.ask(Resolve::one(of, text, Prefer::Id))?)?;
+        let found: Resolved = content_of(&self.ask(Resolve::one(of, text, prefer))?)?;
         let found = found.only(text).map_err(|reason| ApiError::new("INVALID_NAME", reason))?;
         Ok(found.or_else(|| self.name_at_slack(of, text)))
     }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, content_of, new_id};
-use super::call::{Call, must_be_single};
+use super::call::{Call, must_be_among, must_be_single};
 use super::messages::Change;
 use super::{Answer, ApiError, json};
 use crate::domain::content::membership::{Listing, RoomChange};
@@ -16,8 +16,10 @@ use crate::domain::{Kind, Message};
 use crate::gateway::web::response::Response;
 use crate::system::text::decode;
 
-/// What a request can set with a ROOM.
-const FIELDS: [&str; 5] = ["title", "description", "private", "archived", "default"];
+/// What a request can set.
+const FIELDS: [&str; 6] = ["title", "description", "topic", "private", "archived", "default"];
+/// The further fields of a fetched room. A program may send that back with a change.
+const OF_FETCHED: [&str; 4] = ["name", "members", "is_member", "messages"];
 
 /// What a request wants a room to be.
 pub(super) struct Wanted {
@@ -128,15 +130,10 @@ pub(super) fn parse_change(body: &[u8]) -> Result<Wanted, ApiError> {
     let Value::Object(mut fields) = body else {
         return Err(ApiError::invalid("the body must be an object"));
     };
-    // Other unknown fields are ignored, as in each release. This slip would leave a room public, and report success.
-    let asks_for_private = |(name, value): &(&String, &Value)| {
-        (name.to_lowercase().contains("priv") || strsim::osa_distance(name, "private") <= 2)
-            && (**value == true || **value == 1 || **value == "true" || **value == "private")
-    };
-    let lacks_private = fields.get("private").is_none_or(Value::is_null);
-    if let Some((name, _)) = fields.iter().find(asks_for_private).filter(|_| lacks_private) {
-        return Err(ApiError::invalid(format!("there is no field {name:?}; use private")));
+    if fields.contains_key("name") && fields.contains_key("is_member") {
+        fields.retain(|name, _| !OF_FETCHED.contains(&&**name));
     }
+    must_be_among("field", fields.keys().map(String::as_str), &FIELDS)?;
     let mistyped = |_| {
         ApiError::invalid(
             "title, description and topic are strings; private, archived and default are booleans",
@@ -147,7 +144,6 @@ pub(super) fn parse_change(body: &[u8]) -> Result<Wanted, ApiError> {
     if topic.as_ref().is_some_and(|topic| topic.len() > TOPIC_BYTES_MAX) {
         return Err(ApiError::invalid(format!("a topic has at most {TOPIC_BYTES_MAX} bytes")));
     }
-    fields.retain(|name, _| FIELDS.contains(&&**name));
     Ok(Wanted { change: serde_json::from_value(fields.into()).map_err(mistyped)?, topic })
 }
 

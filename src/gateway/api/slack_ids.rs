@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use super::Server;
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, conversation};
 use crate::gateway::slack_text::{Imported, SlackId};
 
 /// Follows the first letter of each id that is made from a name.
@@ -58,6 +58,18 @@ pub(super) fn names_of(server: &dyn Server, ids: BTreeSet<SlackId>) -> Imported 
         names.extend(server.imported(ids));
     }
     names
+}
+
+/// The room, or the conversation of the user `own`, that the id of a channel or of a user means.
+pub(super) fn destination_of(server: &dyn Server, id: &str, own: &str) -> Option<String> {
+    let name_of = |id: SlackId| names_of(server, [id].into()).into_values().next();
+    let with = |other: String| conversation(own, &other);
+    match id.chars().next()? {
+        'D' => name_in(id, 'D').map(with),
+        'U' | 'W' => name_of(SlackId::User(id.into())).map(with),
+        'C' | 'G' => name_of(SlackId::Destination(id.into())),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
 /// A time that has passed is refused. So a request that is repeated after its timer has fired does not set it again.
 pub(super) fn set(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     let (change, at, room) = (Change::of(call)?, call.text("at")?, call.text("room")?);
-    let (mut bot, draft) = draft_of(call)?;
+    let (mut bot, draft) = draft_of(call, &["text", "mentions", "thread"])?;
     // The + of an offset arrives as a space, unless it was encoded.
     let at = at.and_then(|it| it.parse().or_else(|_| it.replace(' ', "+").parse()).ok());
     let at: Timestamp = at.filter(|it| *it > Timestamp::now()).ok_or_else(|| {

@@ -72,6 +72,23 @@ impl BotMessage {
         Self { warnings: warnings.into_iter().take(WARNINGS_MAX).collect(), pictures, ..message }
     }
 
+    /// Puts the text of the `stored` message, without its attachments, before this message, which has only attachments.
+    pub(crate) fn keep_text_of(&mut self, stored: &str) {
+        let mut kept: Vec<&str> = stored.lines().collect();
+        while kept.pop_if(|line| line.is_empty() || is_attached(line)).is_some() {}
+        // The pretext of an attachment is no quote, and is usually sent again.
+        let pretext: Vec<&str> = self.text.lines().take_while(|line| !is_quote(line)).collect();
+        let kept = kept.strip_suffix(&pretext[..]).unwrap_or(&kept);
+        for control in self.panel.iter_mut().flat_map(|panel| &mut panel.controls) {
+            control.line = control.line.map(|line| line + u32::try_from(kept.len()).unwrap_or(0));
+        }
+        if let Some(panel) = self.panel.as_mut().filter(|_| !kept.is_empty()) {
+            // It lacks the kept text.
+            panel.source = None;
+        }
+        self.text = kept.iter().copied().chain(self.text.lines()).collect::<Vec<_>>().join("\n");
+    }
+
     /// An EDIT must have room for the text and the panel.
     fn fits(&self) -> bool {
         self.panel.as_ref().is_none_or(|panel| {
@@ -91,10 +108,17 @@ impl BotMessage {
             unknown: BTreeSet::new(),
             ids: 0,
         };
-        let shown = sorter.message(&mut source);
+        let mut shown = sorter.message(&mut source);
         // As at Slack, a bare `@name` is a mention only in a block, unless the message says otherwise.
         let linking = webhook::link_names(payload).map_or((false, true), |links| (links, links));
-        let (marked, mut unknown) = webhook::convert(&shown, names, linking);
+        let (mut marked, mut unknown) = webhook::convert(&shown, names, linking);
+        if marked.lines().any(is_quote) {
+            shown["attachments"].take();
+            let (own, _) = webhook::convert(&shown, names, linking);
+            if own.lines().last().is_some_and(is_attached) && marked.starts_with(&own) {
+                marked.insert(own.len(), ' ');
+            }
+        }
         unknown.append(&mut sorter.unknown);
         let Sorter { mut controls, mut warnings, .. } = sorter;
         let lines = marked
@@ -112,6 +136,15 @@ impl BotMessage {
         });
         Self { text: marked.replace(MARK, ""), panel, warnings, unknown, pictures: Vec::new() }
     }
+}
+
+fn is_quote(line: &str) -> bool {
+    line.starts_with('>')
+}
+
+/// Whether `line` can belong to an attachment, which becomes a quote. A quote that ends a message's own text has a space at its end.
+fn is_attached(line: &str) -> bool {
+    is_quote(line) && (!line.ends_with(' ') || line == "> ")
 }
 
 fn remove_marks(value: &mut Value) {
@@ -303,6 +336,20 @@ mod tests {
                 "unsupported_input"
             ]
         );
+    }
+
+    #[test]
+    fn new_attachments_replace_only_the_former_ones() {
+        let convert = |payload| BotMessage::of(&payload, &Imported::new(), true);
+        let attached = |text| json!([{ "pretext": "Status", "text": text }]);
+        for (text, kept) in [("", ""), ("Deploy", "Deploy\n"), ("&gt; asked", "> asked \n")] {
+            for former in [json!([]), attached("one\n\ntwo")] {
+                let stored = convert(json!({ "text": text, "attachments": former }));
+                let mut update = convert(json!({ "attachments": attached("done") }));
+                update.keep_text_of(&stored.text);
+                assert_eq!(update.text, format!("{kept}Status\n> done"));
+            }
+        }
     }
 
     #[test]

@@ -14,9 +14,15 @@ const HEADERS_MAX: usize = 64;
 /// The protocols for IRC over a WebSocket: with text frames and with binary ones.
 const IRC_PROTOCOLS: [&str; 2] = ["text.ircv3.net", "binary.ircv3.net"];
 
-/// The headers that only the HTTP API reads.
-const API_HEADERS: [&str; 5] =
-    ["authorization", "content-type", "idempotency-key", "last-event-id", "x-forwarded-proto"];
+/// The headers that only the HTTP API and the downloads read.
+const API_HEADERS: [&str; 6] = [
+    "authorization",
+    "content-type",
+    "idempotency-key",
+    "last-event-id",
+    "roundtable-ticket",
+    "x-forwarded-proto",
+];
 
 /// How the end of a body is found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -134,8 +134,8 @@ impl Response {
         // Scripts and styles come from this server alone. The page may connect to the other servers of the cluster.
         let (sockets, files) = (hosts.web_sockets(), hosts.web_sockets().replace(" ws", " http"));
         let policy = format!(
-            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:{files}; \
-             media-src 'self'{files}; manifest-src 'self'; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
+             media-src 'self' blob:; manifest-src 'self'; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
         );
         response.with_header("ETag", &tag).with_header("Content-Security-Policy", &policy)
     }

@@ -130,7 +130,7 @@ fn a_page_may_run_its_own_scripts_alone_and_reach_the_whole_cluster() {
     for part in ["default-src 'none';", "script-src 'self';", "connect-src 'self' ws: wss: "] {
         assert!(policy.contains(part), "{policy}");
     }
-    assert!(policy.contains("media-src 'self' http: https:"), "{policy}");
+    assert!(policy.contains("media-src 'self' blob:;"), "{policy}");
     assert!(answer(&get("/chat/main.js", "")).contains("\r\nContent-Type: text/javascript; "));
     let tag = page.lines().find_map(|line| line.strip_prefix("ETag: ")).unwrap();
     let again = answer(&get("/", &format!("If-None-Match: {tag}\r\n")));

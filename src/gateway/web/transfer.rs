@@ -4,7 +4,8 @@
 //! which the page's players need. With the query `view=pdf`, a PDF is shown, too: its media type and `nosniff` leave it to the browser's
 //! viewer, which keeps a PDF's scripts away from the chat's origin. The policy is a second guard, which Chromium's viewer does not apply.
 //!
-//! The path is the only proof, and no cookie counts. So the pages of the other servers may use it.
+//! The ticket is the only proof, and no cookie counts. So the pages of the other servers may use it. It is a part of the path, or else
+//! in the header `Roundtable-Ticket`: the path `/files/33/plan.png` then stays the same, so a browser finds the file in its cache.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -15,9 +16,12 @@ use super::REQUEST_TIMEOUT;
 use super::body::Body;
 use super::request::{Head, Length, Method};
 use super::response::Response;
+use crate::domain::Index;
 use crate::domain::content::{FileHash, media_of};
+use crate::domain::ticket::PREFIX;
 use crate::network::TCPConnection;
 use crate::network::transfer;
+use crate::storage::location::Location;
 
 const POLICY: &str = "default-src 'none'; sandbox";
 /// Some browsers embed their viewer in a small page of their own, to which they apply the policy.
@@ -43,7 +47,13 @@ pub(crate) trait Files {
     fn reserved(&self, path: &str) -> Result<u64, Refused>;
 
     /// Stores the `size` bytes of `body` under `path`, on a majority. A refusal comes before the first read, if it can.
-    fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused>;
+    fn upload(
+        &self,
+        path: &str,
+        size: u64,
+        location: Location,
+        body: &mut dyn Read,
+    ) -> Result<(), Refused>;
 
     /// Opens the file at `path`.
     fn download(&self, path: &str) -> Result<Download, Refused>;
@@ -61,21 +71,43 @@ pub(super) fn serve(
     let answer = match (&*head.method, head.length) {
         ("OPTIONS", _) => Ok(Response::empty()
             .with_header("Access-Control-Allow-Methods", "GET, PUT")
-            .with_header("Access-Control-Allow-Headers", "Content-Type, Range, If-Range")),
+            .with_header(
+                "Access-Control-Allow-Headers",
+                "Content-Type, Range, If-Range, Roundtable-Ticket",
+            )
+            .with_header("Access-Control-Max-Age", "86400")),
         ("PUT", Length::Bytes(size)) => {
             goes_on = false;
-            files.upload(&request.path, size, body).map(|()| Response::empty())
+            let location =
+                if head.query == "unchanged=true" { Location::Keep } else { Location::Remove };
+            files.upload(&request.path, size, location, body).map(|()| Response::empty())
         }
         ("PUT", _) => Err((411, "An upload needs a Content-Length.".into())),
-        ("GET" | "HEAD", _) => match files.download(&request.path) {
-            Ok(download) => return send(conn, head, download, goes_on).map(|()| goes_on),
-            Err(refused) => Err(refused),
-        },
+        ("GET" | "HEAD", _) => {
+            match path_with_ticket(head).and_then(|path| files.download(&path)) {
+                Ok(download) => return send(conn, head, download, goes_on).map(|()| goes_on),
+                Err(refused) => Err(refused),
+            }
+        }
         _ => Err((400, "A file takes GET, HEAD and PUT.".into())),
     };
     let response = answer.unwrap_or_else(|(status, text)| Response::text(status, text));
     let bytes = response.for_any_page().to_bytes(request.method == Method::Head, goes_on);
     conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
+}
+
+/// The path of `head`, with its ticket in place of a bare number.
+fn path_with_ticket(head: &Head) -> Result<String, Refused> {
+    let path = &head.request.path;
+    let rest = path.strip_prefix(PREFIX).unwrap_or_default();
+    let (number, name) = rest.split_once('/').unwrap_or((rest, ""));
+    match head.header("roundtable-ticket") {
+        _ if number.parse::<Index>().is_err() => Ok(path.clone()),
+        Some(ticket) if ticket.split('-').next() == Some(number) => {
+            Ok(format!("{PREFIX}{ticket}/{name}"))
+        }
+        _ => Err((401, "Log in to the chat to open this file.".into())),
+    }
 }
 
 /// Sends `download`, or the part that `head` asks for. `goes_on` says that another request may follow.
@@ -107,6 +139,7 @@ pub(in crate::gateway) fn send(
             .with_header("Content-Disposition", &format!("{shown}; filename*=UTF-8''{name}"))
             .with_header("Content-Security-Policy", policy)
             .with_header("Cache-Control", "private")
+            .with_header("Access-Control-Expose-Headers", "*")
             .with_header("Accept-Ranges", "bytes")
             .with_header("ETag", &tag);
     if status == 206 || status == 416 {

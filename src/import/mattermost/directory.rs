@@ -48,6 +48,8 @@ const CONVERSATION: Shape = Shape {
 
 #[derive(Default)]
 pub(super) struct Directory {
+    /// Whether the export has only one team or channel. It then makes up a membership for each author who has left.
+    pub(super) is_scoped: bool,
     /// The teams that one joins only by invitation.
     closed: BTreeSet<String>,
     /// What people call each team.
@@ -122,11 +124,16 @@ impl Directory {
     fn add_user(&mut self, user: &Value, is_bot: bool, sink: &mut dyn Sink) {
         let id = text(&user["username"]).to_lowercase();
         let teams = list(&user["teams"]);
-        let is_disabled = is_set(&user["delete_at"]);
+        let is_scoped = self.is_scoped && !is_bot;
+        let is_made_up = |channel: &&Value| is_scoped && channel["notify_props"].is_null();
+        let mut channels = teams.iter().flat_map(|team| list(&team["channels"])).peekable();
+        let has_left = channels.peek().is_some() && channels.all(|it| is_made_up(&it));
+        let is_disabled = is_set(&user["delete_at"]) || has_left;
         let lacks = |closed: &String| teams.iter().all(|team| team["name"] != **closed);
         let is_outside = !is_bot && self.closed.iter().any(lacks);
         let kind = match text(&user["roles"]) {
             roles if roles.contains("system_guest") => PersonKind::Guest,
+            _ if has_left => PersonKind::Unknown,
             // These people do not make the channels of a closed team private, and must not read them.
             _ if is_outside && teams.is_empty() => PersonKind::Guest,
             _ if is_outside && is_disabled => PersonKind::Unknown,
@@ -135,7 +142,7 @@ impl Directory {
         PERSON.report(user, &id, sink);
         for team in teams {
             MEMBER_OF_TEAM.report(team, "", sink);
-            for channel in list(&team["channels"]) {
+            for channel in list(&team["channels"]).iter().filter(|it| !is_made_up(it)) {
                 let room = format!("{}/{}", text(&team["name"]), text(&channel["name"]));
                 MEMBER.report(channel, &room, sink);
                 if has_role(channel, "channel_admin") {
@@ -160,6 +167,7 @@ impl Directory {
             kind,
             is_bot,
             is_disabled,
+            is_only_author: has_left && !is_set(&user["delete_at"]),
             ..Person::default()
         };
         if person.is_colleague() && !teams.is_empty() {
@@ -175,6 +183,10 @@ impl Directory {
         let signs_on = !["", "email"].contains(&text(&user["auth_service"]));
         for (what, has_it) in [
             (ADMINS, is_admin),
+            (
+                "authors who have left the exported channels, and are disabled until `roundtable user enable NAME`",
+                has_left,
+            ),
             ("admins of a team and other managers, who are members", manages && !is_admin),
             ("links to an identity provider, which an invitation makes again", signs_on),
             (FACTORS, user["mfa_active"] == true),

@@ -137,6 +137,7 @@ pub(super) fn post(
         thread,
         thread_ms,
         is_in_room: message["subtype"] == "thread_broadcast",
+        is_tombstone: message["subtype"] == "tombstone",
         is_pinned: !list(&message["pinned_to"]).is_empty()
             || context.pins.get(room).is_some_and(|it| it.contains(&id)),
         edited_ms: stamp(&message["edited"]["ts"]).map(|(_, time_ms)| time_ms),

@@ -4,12 +4,12 @@
 //! does nothing, and neither does one that a change has overtaken. Then it is judged like any message of its owner. If it is refused, it
 //! comes back as a reminder. A reminder is a message in the conversation of its owner with itself.
 //!
-//! A timer that [repeats](super::repeating) stays, until one of its messages is refused.
+//! A timer that [repeats](super::repeating) stays, until one of its messages is refused, or its owner leaves the room.
 
 use super::repeating::plan_of;
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::{V0_6, V0_9};
-use super::{Change, Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
+use super::{Change, Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage, Rights};
 use crate::domain::content::link_preview::with_preview;
 use crate::domain::content::notice::{Notice, missed_in_english};
 use crate::domain::content::quotation::Reference;
@@ -157,7 +157,7 @@ impl MarkEditor<'_> {
         }
         let mut timer = self.due_reminder(entry, ChatText::parse(entry.content.text()).text.into());
         timer.quote = Reference::sent_in(entry.content.text()).and_then(Result::ok);
-        let (room, refusal) = (self.place_for(user, room_id), refusal.of(entry));
+        let (room, refusal) = (self.rights().place_for(user, room_id), refusal.of(entry));
         timer.repeat = repeat;
         let ends_repeat = timer.give_back(&room, &refusal.to_string());
         timer.notice =
@@ -173,7 +173,7 @@ impl MarkEditor<'_> {
         // Which words are unknown depends on the tables of Unicode, which the replicated state must not.
         missed.retain(|missed| !missed.users.is_empty());
         if !missed.is_empty() {
-            let room = self.place_for(user, room_id);
+            let room = self.rights().place_for(user, room_id);
             let mut timer = self.due_reminder(entry, missed_in_english(&room, &missed));
             timer.notice =
                 self.now.has_rules(V0_9).then(|| Notice::MissedMentions { room, missed }.into());
@@ -187,12 +187,14 @@ impl MarkEditor<'_> {
         let at = self.now.ms.saturating_sub(AHEAD_MS_MAX);
         Timer { id: entry.message_id.clone(), at, text, ..Timer::default() }
     }
+}
 
+impl Rights<'_> {
     /// How a reminder for `user` names the room or conversation `room_id`.
-    fn place_for(&self, user: &str, room_id: &String) -> String {
+    pub(super) fn place_for(self, user: &str, room_id: &String) -> String {
         // The title may have changed since the owner could read the room.
         let title = Some(&self.rooms.about(room_id).title)
-            .filter(|title| !title.is_empty() && self.rights().is_reader(user, room_id));
+            .filter(|title| !title.is_empty() && self.is_reader(user, room_id));
         partner(room_id, user)
             .map_or_else(|| format!("#{}", title.unwrap_or(room_id)), |other| format!("@{other}"))
     }

@@ -37,6 +37,7 @@ use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
 mod extras;
 mod later;
+mod listing;
 mod slack_ids;
 
 /// One of [`Imports::earliest`] covers this many indexes.
@@ -96,12 +97,12 @@ impl Imports {
     }
 
     /// Whether the account that the entry `since` has made is that of an imported person or bot.
-    fn has_account(&self, since: Index) -> bool {
+    pub(crate) fn has_account(&self, since: Index) -> bool {
         self.people.values().any(|it| it.1 == since)
     }
 
     /// The name of the room `source`.
-    pub(super) fn room_name(&self, source: &str) -> Option<&String> {
+    pub(crate) fn room_name(&self, source: &str) -> Option<&String> {
         self.rooms.get(source).map(|room| &room.name)
     }
 

@@ -6,6 +6,11 @@ use crate::domain::refusal_text::sentence;
 use crate::domain::{Cause, Message, RefusedRequest};
 
 impl Denial {
+    pub(crate) const TOKEN_OF_PERSON: Self = Self::Forbidden(sentence!(
+        "an admin makes tokens only for bots; a person makes their own in the page"
+    ));
+    pub(crate) const REPEAT_OF_OUTSIDER: Self =
+        Self::Forbidden(sentence!("only a member of the room can repeat a message there"));
     pub(super) const NO_MEMBER: Self =
         Self::Forbidden(sentence!("this person is no member of the room; invite them first"));
     pub(super) const OTHER_BANNED: Self = Self::Forbidden(sentence!(

@@ -10,10 +10,11 @@
 use super::firing::TIMER_SESSION;
 use super::marks::Marks;
 use super::people::cards::zone_named;
-use super::{Effect, Now, Overview, ReplicatedStorage};
+use super::{Effect, Now, Overview, ReplicatedStorage, Rights};
 use crate::domain::content::repeat::Repeat;
 use crate::domain::content::timer::{Timer, TimerRequest};
-use crate::domain::timestamp::JUMP_MS;
+use crate::domain::ids::partners;
+use crate::domain::timestamp::{AHEAD_MS_MAX, JUMP_MS};
 use crate::domain::{Kind, Message};
 
 /// The times of `repeat` after `after_ms`. An unknown zone has none. Applying an entry must not ask this.
@@ -50,7 +51,33 @@ impl Marks {
     }
 }
 
+impl Rights<'_> {
+    /// Whether `user` is a member of the room `room_id`, or that is a conversation or empty.
+    pub(crate) fn may_repeat_in(self, user: &str, room_id: &str) -> bool {
+        room_id.is_empty()
+            || partners(room_id).is_some()
+            || self.marks.follows(user, room_id)
+            || self.rooms.member(user, room_id).is_some()
+    }
+
+    /// Whether `timer` repeats a message for a room of which its `user` is no member any more. It must not fire.
+    pub(crate) fn is_repeat_of_outsider(self, user: &str, timer: &Timer) -> bool {
+        timer.repeat.is_some() && !self.may_repeat_in(user, &timer.room_id)
+    }
+}
+
 impl Overview<'_> {
+    /// The reminder that takes the place of `timer`, whose `user` has left its room.
+    pub(crate) fn last_reminder(self, user: &str, timer: &Timer) -> Timer {
+        let at = self.0.now.ms.saturating_sub(AHEAD_MS_MAX);
+        let mut reminder = Timer { at, link_preview: None, ..timer.clone() };
+        reminder.give_back(
+            &self.0.rights().place_for(user, &timer.room_id),
+            "you are no member of this room any more",
+        );
+        reminder
+    }
+
     /// The entries that give a time after `now_ms` to each timer whose time was chosen by a clock that has been corrected since.
     pub(crate) fn corrected_plans(self, now_ms: u64) -> impl Iterator<Item = Message> {
         let ReplicatedStorage { marks, sites, jumps, now, .. } = self.0;

@@ -1,7 +1,7 @@
 //! Which room or account a name means. Every way into the chat asks here.
 //!
 //! A room has an id and is shown by its title, and an account has a user name and is shown by its display name. `docs/reference/rules.md` has
-//! the rules. Titles and display names have an index. Price: a search for typing errors compares all titles, which `--rooms-max` limits.
+//! the rules. Titles and display names have an index.
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -9,12 +9,9 @@ use super::rooms::Rooms;
 use super::rooms::access_index::Property;
 use super::upgrade::RulesVersion::V0_5;
 use super::{Access, Denial, People, RoomEditor};
-use crate::domain::content::resolve::Prefer;
+use crate::domain::content::resolve::{ID_MARK, Prefer};
 use crate::domain::ids::Name;
 use crate::domain::shown_names::key_of;
-
-/// The most typing errors in a text that may mean a title.
-const SLIPS_MAX: usize = 3;
 
 /// `typed` without its `sign`, in the form in which titles and display names are stored.
 fn bare(typed: &str, sign: char) -> String {
@@ -38,6 +35,9 @@ impl Rooms {
         are_known: impl Fn(&str) -> bool,
     ) -> Vec<String> {
         let name = bare(typed, '#');
+        if let Some(id) = name.strip_prefix(ID_MARK).map(str::to_ascii_lowercase) {
+            return Vec::from_iter(Some(id).filter(|id| are_known(id)));
+        }
         let mut shown = self.shown_as(&name, &are_known);
         // A room of version 0.1 is also found by the name that it had then.
         let ids = [name.to_ascii_lowercase(), Name::of_old(&name).into()];
@@ -64,19 +64,6 @@ impl Rooms {
         let untitled =
             Some(&key).filter(|id| Name::is_valid(id) && self.about(id).title.is_empty());
         titled.chain(untitled).filter(|id| exist(id)).cloned().collect()
-    }
-
-    /// The private rooms whose title differs from `typed` by a few letters.
-    pub(crate) fn private_near(&self, typed: &str) -> impl Iterator<Item = &String> {
-        let key = key_of(&bare(typed, '#'));
-        let is_near = move |title: &str| {
-            let title = key_of(title);
-            title.len().abs_diff(key.len()) <= 2 * SLIPS_MAX
-                && strsim::osa_distance(&title, &key) <= SLIPS_MAX
-        };
-        titles_of(self.access().iter())
-            .filter(move |(id, title)| self.is_private(id) && is_near(title))
-            .map(|(id, _)| id)
     }
 
     /// Another room among those that `exist`, which `room_id` would look like if it got `title`.
@@ -106,12 +93,12 @@ impl Rooms {
         titled.find(|(_, present)| key_of(present) == key).map(|(id, _)| id.clone())
     }
 
-    /// Whether a private room may be shown as the ASCII text `name`. It is quick, because each request of a program asks.
-    pub(crate) fn may_be_private_title(&self, name: &str) -> bool {
-        self.lists_with(Property::Title(name.to_ascii_lowercase())).any(|(_, access)| {
-            let title = &access.about.title;
-            access.is_private
-                && (title.eq_ignore_ascii_case(name) || !title.is_ascii() && key_of(title) == name)
+    /// Whether the id `room_id` is also the present title of another room, at any site. It is quick, because each request of a program asks.
+    pub(crate) fn is_title_of_other(&self, room_id: &str) -> bool {
+        let lists = self.lists_with(Property::Title(room_id.into()));
+        lists.filter(|(id, _)| *id != room_id).any(|(_, access)| {
+            let elsewhere = access.about.former.last().filter(|_| access.is_group);
+            key_of(elsewhere.unwrap_or(&access.about.title)) == room_id
         })
     }
 

@@ -20,7 +20,7 @@
 mod version;
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::{BufRead, Read, Write};
 use std::sync::Arc;
 
@@ -120,6 +120,9 @@ struct Head {
     /// The same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     trial: Option<Trial>,
+    /// Versions before 0.10 ignore this.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    removed_subjects: VecDeque<String>,
     /// Present while the history has wrong timestamps. It then takes the place of the marks in `history`, which older servers read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     marks: Option<SavedMarks>,
@@ -293,6 +296,7 @@ impl ReplicatedStorage {
             jumps: self.jumps.clone(),
             terms: self.terms.clone(),
             trial: self.trial,
+            removed_subjects: self.people.removed().subjects.clone(),
             marks: self.messages.saved_marks(),
             lines: self.people.sessions().len()
                 + notes
@@ -374,7 +378,11 @@ impl ReplicatedStorage {
         let held_ms = head.jumps.removal_held_ms(head.log_time_ms);
         let rules = version::rules_of(head.version);
         let now = Now { index: head.applied, ms: head.log_time_ms, held_ms, rules };
-        let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
+        let removed = RemovedAccounts {
+            former: head.former,
+            erasures: head.erasures,
+            subjects: head.removed_subjects,
+        };
         let mut storage = Self {
             now,
             jumps: head.jumps,

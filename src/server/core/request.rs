@@ -44,9 +44,25 @@ impl Request<'_> {
         Blocked::RefuseBecause(error, reason)
     }
 
-    /// Whether the sender has proven the cluster's key, or there is none. Only servers and operators have it.
+    /// Whether the sender has proven the cluster's key. Only servers and operators have it. Without a key, any direct connection counts.
     pub(crate) fn is_trusted(&self, core: &Core) -> bool {
-        core.config.key.is_none() || self.step.cm.has_key(self.conn)
+        let network = self.step.cm;
+        if core.config.key.is_some() {
+            network.has_key(self.conn)
+        } else {
+            !network.is_relayed(self.conn)
+        }
+    }
+
+    /// Whether a program on this machine has sent it. A proxy on this machine sends for anybody.
+    pub(crate) fn is_local(&self, core: &Core) -> bool {
+        let address = core.conns.get(&self.conn).map(|conn| conn.addr.ip().to_canonical());
+        address.is_some_and(|it| it.is_loopback()) && !self.step.cm.is_relayed(self.conn)
+    }
+
+    /// Whether the sender has proven the key, or is local where there is none.
+    pub(crate) fn is_of_operator(&self, core: &Core) -> bool {
+        if core.config.key.is_some() { self.is_trusted(core) } else { self.is_local(core) }
     }
 }
 

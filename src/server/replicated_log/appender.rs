@@ -6,9 +6,11 @@
 //! 4. It checks that the log has space.
 //! 5. It gives the entry its timestamp.
 
+use crate::domain::content::{AccountContent, Registration};
 use crate::domain::timestamp::{is_jump, not_before};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{Index, Kind, Message, Secret};
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::jumps::JUMP_ID;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::upgrade::{FOUNDING_ID, NEWEST, OLDEST_SERVED, RulesVersion};
@@ -44,6 +46,37 @@ impl Appender<'_> {
     pub(crate) fn append_own(&mut self, entry: Message, step: &Step) -> Option<Index> {
         (step.log.takes_more() && self.prepare_for(&entry, step))
             .then(|| self.stamp_and_append(entry, step))?
+    }
+
+    /// Appends `change` as an operator would.
+    pub(crate) fn append_change(&mut self, change: AccountContent, step: &Step) -> Option<Index> {
+        let content =
+            AccountEntry { change, device: String::new(), webhook: None, restricted: false };
+        let entry = Message::of(Kind::Account, "").with_content(&content);
+        self.append_own(self.in_own_session("", entry), step)
+    }
+
+    /// Appends `entries` as their `user` would, after a login that needs no secret. `None` if the account takes no such login: it is
+    /// disabled, or has a second factor and no token.
+    pub(crate) fn append_as(
+        &mut self,
+        user: &str,
+        entries: Vec<Message>,
+        step: &Step,
+    ) -> Option<Index> {
+        let (since, checked) = (self.storage.log_time_ms(), self.storage.applied());
+        let token = self.storage.account(user)?.leaders_login(since)?.token();
+        let login =
+            Registration { since, authenticated: true, checked, token, ..Registration::default() };
+        let login = Message::of(Kind::ClientJoin, user).with_content(&login);
+        let append = |_, entry| self.append_own(self.in_own_session(user, entry), step);
+        std::iter::once(login).chain(entries).try_fold(0, append)
+    }
+
+    /// `entry` with an unused id, in the session that leaders use for `user`. No client can have that session.
+    fn in_own_session(&self, user: &str, entry: Message) -> Message {
+        let session = Some(Secret::id_without(&format!("leader {user}")));
+        Message { session, ..entry.with_id(format!("leader-{}", self.log.last())) }
     }
 
     /// Appends the entries that must precede `entry`, and returns whether the log then has space for `entry`.

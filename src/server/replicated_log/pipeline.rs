@@ -267,6 +267,7 @@ impl LogEngine {
         if !self.pipeline.intake.place(&msg) {
             return true;
         }
+        self.appender().revoke_given_tokens(&msg.sender_id, &change, step);
         let mut entry = msg.into_owned();
         (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
         self.appender().stamp_and_append(entry, step).is_some()

@@ -64,10 +64,7 @@ impl ServerNode {
     }
 
     fn must_be_operator(&self, request: Request) -> Handled {
-        let core = &self.core;
-        let conn = core.conns.get(&request.conn);
-        let is_local = conn.is_some_and(|conn| conn.addr.ip().to_canonical().is_loopback());
-        if !(request.is_trusted(core) && (core.config.key.is_some() || is_local)) {
+        if !request.is_of_operator(&self.core) {
             return Err(RequestError::KeyNeeded.into());
         }
         Ok(())

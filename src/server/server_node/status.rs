@@ -103,8 +103,7 @@ impl ServerNode {
             // Sessions may not see this report. Building it only to hide it would cost each page's thread 8 KiB of stack.
             status.operation.settings = self.engine.settings_report(&self.core);
         }
-        let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
-        if matches!(reader, Some(Reader::Stranger)) && !conn_ip.is_some_and(|it| it.is_loopback()) {
+        if matches!(reader, Some(Reader::Stranger)) && !request.is_local(&self.core) {
             (status.operation.settings, status.operation.original) = (None, None);
         }
         let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();

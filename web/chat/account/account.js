@@ -93,13 +93,13 @@ class Devices {
     this.list.replaceChildren(...(rows.length > 0 ? rows : [element("li", {}, hint(t("No browser stays logged in.")))]));
   }
 
-  #row({ token, device, expires_ms: expires, is_this: isThis }) {
-    const name = shownDeviceName(device || "A browser");
+  #row({ token, device, expires_ms: expires, is_this: isThis, is_given: isGiven }) {
+    const name = isGiven ? t("Token {{id}}, made by an operator", { id: token.slice(0, 8) }) : shownDeviceName(device || "A browser");
     const date = new Date(expires).getTime() && new Date(expires).toLocaleDateString(language.locale, { dateStyle: "medium" });
     const note = isThis ? t("This device") : date ? t("Logged in until {{date}}", { date }) : t("Logged in until you log it out");
     const about = element("p", {}, element("bdi", {}, name), element("small", {}, note));
     if (isThis) return element("li", {}, about);
-    const question = device ? t("Log out {{device}}? It will have to log in again.", { device: isolated(device) }) : t("Log out this browser? It will have to log in again.");
+    const question = device || isGiven ? t("Log out {{device}}? It will have to log in again.", { device: isolated(device || name) }) : t("Log out this browser? It will have to log in again.");
     const end = form({ name: "end-login", verb: tc("another device", "Log out") }, [about], async () => {
       if (!(await confirmed(question, tc("another device", "Log out")))) return undefined;
       await this.ask("ACCOUNT", { kind: "forget", token });

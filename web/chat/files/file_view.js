@@ -1,6 +1,6 @@
 // The files of a message: pictures, players, and downloads. A picture or a player has its size before it is loaded, so the timeline does not jump.
 
-import { addressOf, loadInto } from "./addresses.js";
+import { loadInto, openFile } from "./addresses.js";
 import { formatUnit, t } from "../text/language.js";
 import { element, icon } from "../widgets/dom.js";
 import { signOf } from "../messages/icons.js";
@@ -33,11 +33,8 @@ async function view(button) {
 }
 
 /** Downloads the file. The server lets the browser show it instead only if it is a PDF. @param {SharedFile} shared @param {boolean} [isShown] */
-function open({ file }, isShown = false) {
-  addressOf(file).then(
-    (address) => element("a", { href: isShown ? `${address}?view=pdf` : address, target: "_blank", rel: "noopener" }).click(),
-    ({ reason }) => warn(t("The file cannot be opened: {{reason}}.", { reason })),
-  );
+function open(shared, isShown = false) {
+  openFile(shared, isShown).catch(({ reason = t("no server answers") }) => warn(t("The file cannot be opened: {{reason}}.", { reason })));
 }
 
 /** The size of a picture that stands alone. @param {HTMLElement} button @param {SharedFile} shared */

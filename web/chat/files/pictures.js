@@ -1,8 +1,7 @@
-// Prepares a picture in the sender's browser, so that no server has to decode one: removes its location, and makes its preview.
-// The pixels stay as they are.
+// Makes the preview of a picture in the sender's browser, so that no server has to decode one.
 
-import { isOfCamera, withoutLocation } from "./picture_formats.js";
-
+// How JPEG, PNG, WebP and GIF begin. The servers show no other format as a picture.
+const PICTURE = /^(\xff\xd8\xff|.PNG\r\n|RIFF.{4}WEBP|GIF8)/s;
 const PREVIEW_PIXELS = 960;
 // A smaller picture is its own preview.
 const PREVIEW_FROM_BYTES = 200_000;
@@ -19,18 +18,14 @@ function previewOf(bitmap) {
   return new Promise((resolve) => canvas.toBlob(resolve, isOpaque ? "image/jpeg" : "image/webp", 0.85));
 }
 
-/**
- * What to upload for `file`. Rejects if it cannot be read, or if its location cannot be removed.
- * @param {Blob} file @returns {Promise<{blob: Blob, preview?: Blob | null, width?: number, height?: number, mayHaveLocation?: boolean}>}
- */
-export async function prepared(file) {
-  const blob = await withoutLocation(file);
-  if (!blob) return { blob: file, mayHaveLocation: await isOfCamera(file) };
-  const bitmap = await createImageBitmap(blob).catch(() => null);
-  if (!bitmap) return { blob };
+/** Rejects if `file` cannot be read. @param {Blob} file @returns {Promise<{preview?: Blob | null, width?: number, height?: number}>} */
+export async function measured(file) {
+  const first = String.fromCharCode(...new Uint8Array(await file.slice(0, 12).arrayBuffer()));
+  const bitmap = PICTURE.test(first) && (await createImageBitmap(file).catch(() => null));
+  if (!bitmap) return {};
   // A preview of a GIF would not move.
-  const preview = blob.type !== "image/gif" && blob.size > PREVIEW_FROM_BYTES ? await previewOf(bitmap) : null;
-  return { blob, preview, width: bitmap.width, height: bitmap.height };
+  const preview = !first.startsWith("GIF") && file.size > PREVIEW_FROM_BYTES ? await previewOf(bitmap) : null;
+  return { preview, width: bitmap.width, height: bitmap.height };
 }
 
 /** The middle of a picture. Rejects if `file` is none. @param {Blob} file @param {number} pixels @returns {Promise<HTMLCanvasElement>} */

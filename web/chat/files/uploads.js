@@ -9,7 +9,7 @@ import { draftOf, keepDraft } from "../model/drafts.js";
 import { forgetFile, keepFile, keptFile } from "../model/file_store.js";
 import { urlOf } from "./addresses.js";
 import { warn } from "../shell/notice.js";
-import { prepared, squareOf } from "./pictures.js";
+import { measured, squareOf } from "./pictures.js";
 import { randomHex } from "../session/session_state.js";
 import { ask, chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
@@ -66,8 +66,8 @@ export class Upload {
     this.note = note;
     this.#file = file;
     this.bar = element("progress", { aria: { label: t("Upload of {{file}}", { file: note.name }) } });
-    this.caution = element("small", { hidden: true, role: "status" }, t("may contain its location"));
-    this.node = element("li", {}, element("bdi", { dir: "ltr" }, note.name), this.caution);
+    this.label = element("bdi", { dir: "ltr" }, note.name);
+    this.node = element("li", {}, this.label);
   }
 
   /** Starts the upload, unless it is running or has succeeded. */
@@ -83,7 +83,7 @@ export class Upload {
     const { signal } = this.#stop;
     Object.assign(this, { number: undefined, failure: undefined });
     this.#isRunning = true;
-    this.caution.after(this.bar);
+    this.label.after(this.bar);
     const outcome = await this.#run(signal).then(
       (number) => ({ number }),
       ({ reason }) => ({ failure: reason ?? t("it cannot be read") }),
@@ -110,10 +110,9 @@ export class Upload {
     const file = this.#file;
     if (!file) return Promise.reject({ reason: t("this browser could not keep it, so attach it again") });
     if (file.type.startsWith("image/")) squareOf(file, THUMBNAIL_PIXELS).then((canvas) => this.node.querySelector("canvas") ?? this.node.prepend(canvas), () => {});
-    const { blob, preview: small, width, height, mayHaveLocation } = await prepared(file);
-    this.caution.hidden = !mayHaveLocation;
+    const { preview: small, width, height } = await measured(file);
     const preview = small ? await this.#store(small, { name: "preview" }, signal, () => {}) : undefined;
-    return this.#store(blob, { name: this.note.name, width, height, preview }, signal, (value) => Object.assign(this.bar, { value }));
+    return this.#store(file, { name: this.note.name, width, height, preview }, signal, (value) => Object.assign(this.bar, { value }));
   }
 
   /** @param {Blob} blob @param {object} facts @param {AbortSignal} signal @param {(part: number) => void} report @returns {Promise<number>} */

@@ -24,6 +24,25 @@ export const isUntrusted = Promise.resolve(registering).then(
 
 // Calls `open(room, seq)` when the user clicks on a notification.
 export function onNotificationClick(open) {
-  workers?.addEventListener("message", ({ data }) => open(data.room, data.seq));
+  workers?.addEventListener("message", ({ data }) => data.room && open(data.room, data.seq));
+  workers?.startMessages();
+}
+
+// How long a new page waits for its worker.
+const INSTALL_MS = 3000;
+
+// Resolves when a worker serves the requests of this page, or will not soon.
+const installed = new Promise((resolve) => {
+  workers?.addEventListener("controllerchange", resolve);
+  // After a forced reload, an active worker does not serve the page.
+  registration.then((found) => (!found || found.active?.state === "activated" ? resolve() : setTimeout(resolve, INSTALL_MS)));
+});
+
+/** Whether a worker serves the requests of this page. @returns {Promise<boolean>} */
+export const hasWorker = async () => Boolean(workers?.controller ?? (await installed, workers?.controller));
+
+/** Answers the worker's questions for files. @param {(file: number) => Promise<string>} ticketFor */
+export function onFileWanted(ticketFor) {
+  workers?.addEventListener("message", async ({ data, ports: [port] }) => port?.postMessage(await ticketFor(data.file).catch(() => undefined)));
   workers?.startMessages();
 }

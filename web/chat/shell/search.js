@@ -131,7 +131,7 @@ export class Search {
 
   async #ask(query, before) {
     this.#isAsking = true;
-    const content = { query, before, typed: true, strict: true, as_member: true, utc_offset_min: -new Date().getTimezoneOffset(), time_zone: new Intl.DateTimeFormat().resolvedOptions().timeZone };
+    const content = { query, before, typed: true, utc_offset_min: -new Date().getTimezoneOffset(), time_zone: new Intl.DateTimeFormat().resolvedOptions().timeZone };
     const answer = await this.hooks.ask("SEARCH", content).catch((error) => ({ error, messages: [], next: before }));
     await Promise.all([people.learn(answer.messages.map((chat) => chat.sender_id)), learnTitles(answer.messages.map((chat) => chat.room_id))]);
     this.#isAsking = false;

@@ -65,11 +65,14 @@ const katakanaOf = (hiragana) => String.fromCharCode(hiragana.charCodeAt(0) + 0x
 /** `text` without case, accents and separators. Kana keep their marks, or ハート would find デパート. Hiragana become katakana. @param {string} text */
 const plain = (text) => text.normalize("NFKC").replace(/[^\s\u3040-\u30ff]+/g, folded).replace(/[ぁ-ゖ]/g, katakanaOf).replace(/[\s_:,'’]+|(?<=\w)-/g, " ").trim();
 
+/** CLDR writes an emoji without its variation selectors. @param {string} emoji */
+const keyOf = (emoji) => emoji.replaceAll("\ufe0f", "");
+
 /** @returns {Promise<Keywords>} Those of the page's language. None if the server does not send any; the next call tries again. */
 export async function emojiKeywords() {
   if (language.tag === ENGLISH || keywords.size > 0) return keywords;
   const lines = await fetchText(ownFile(`../languages/emoji/${language.tag}.txt`)).then((text) => text.split("\n"), () => []);
-  for (const [emoji, name, words = ""] of lines.map((line) => line.split("\t").map(plain))) keywords.set(emoji, { name, words });
+  for (const [emoji, name = "", words = ""] of lines.map((line) => line.split("\t"))) keywords.set(keyOf(emoji), { name: plain(name), words: plain(words) });
   return keywords;
 }
 
@@ -86,7 +89,7 @@ export function findEmoji(all, query, translated) {
   const recent = recentEmoji();
   const ranks = [[], [], [], [], []];
   for (const one of all) {
-    const { name: translation = "", words = "" } = translated?.get(plain(one.emoji)) ?? {};
+    const { name: translation = "", words = "" } = translated?.get(keyOf(one.emoji)) ?? {};
     const names = [...[...one.codes, one.name, one.emoji].map(plain), translation];
     const isIn = (text) => beginnings.every((beginning) => text.includes(beginning));
     const text = ` ${names.join(" ")}`;

@@ -44,17 +44,15 @@ pub(crate) struct Bucket {
 
 impl Bucket {
     pub(crate) fn start(stop: &Receiver<()>) -> Checked<Self> {
-        let (folder, address, filer) = (tempfile::tempdir()?, free_address()?, free_address()?);
+        let (folder, address) = (tempfile::tempdir()?, free_address()?);
+        let (master, filer) = (free_address()?, free_address()?);
         let identity = json!({"name": "chat", "credentials": [{"accessKey": "chat", "secretKey": "made-up"}], "actions": ["Admin"]});
         fs::write(folder.path().join("s3.json"), json!({"identities": [identity]}).to_string())?;
         let mut command = Command::new("weed");
         command.args(FLAGS.split(' ')).current_dir(&folder).env("HOME", folder.path());
-        for (part, own) in [
-            ("master", free_address()?),
-            ("volume", free_address()?),
-            ("filer", filer),
-            ("s3", address),
-        ] {
+        for (part, own) in
+            [("master", master), ("volume", free_address()?), ("filer", filer), ("s3", address)]
+        {
             command.arg(format!("-{part}.port={}", own.port()));
             command.arg(format!("-{part}.port.grpc={}", free_address()?.port()));
         }
@@ -72,11 +70,15 @@ impl Bucket {
             .open(bucket.credentials())?
             .write_all(b"chat\nmade-up\n")?;
         let (http, end) = (http_client(), Instant::now() + START_LIMIT);
-        // The first object makes the bucket.
+        // The first object makes the bucket. A new master holds back volumes for some seconds, and a write would time out meanwhile.
         while http.get(format!("http://{address}/")).call().is_err()
             || !http
                 .put(format!("http://{filer}/buckets/chat/first"))
                 .send("x")
+                .is_ok_and(|it| it.status().is_success())
+            || !http
+                .get(format!("http://{master}/vol/grow?collection=chat&count=1"))
+                .call()
                 .is_ok_and(|it| it.status().is_success())
         {
             if Instant::now() > end || bucket.process.try_wait()?.is_some() {

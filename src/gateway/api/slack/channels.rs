@@ -17,8 +17,6 @@ use crate::gateway::api::ApiError;
 use crate::gateway::api::bot::content_of;
 use crate::gateway::slack_text::with_names;
 
-/// The room in which the page and the terminal begin. A new chat lacks it until a person or a bot joins it or posts there.
-pub(super) const LOBBY: &str = "lobby";
 /// The most partners of a conversation. With the bot, a group has 50 members.
 const PARTNERS_MAX: usize = 49;
 /// The most characters of a channel's name at Slack.
@@ -80,7 +78,7 @@ fn view(ids: &Ids, room: &ListedRoom, topic: &Topic) -> Value {
 }
 
 impl Method<'_, '_> {
-    /// The room or conversation in the argument `field`: an id, or a name with or without `#`. It may not exist.
+    /// The room or conversation in the argument `field`: an id, or a present name with or without `#`. It may not exist.
     pub(super) fn room(&mut self, field: &str) -> Outcome<String> {
         let missing =
             || Failure::new("channel_not_found", format!("the argument {field} is missing"));
@@ -92,7 +90,10 @@ impl Method<'_, '_> {
     pub(super) fn room_named(&mut self, text: &str) -> Outcome<String> {
         match self.ids.room_of(text.strip_prefix(['#', '@']).unwrap_or(text)) {
             Some(room) => Ok(room),
-            None => Ok(self.bot.place(text.strip_prefix('#').unwrap_or(text))?),
+            None if text.starts_with('@') || partners(text).is_some() => {
+                Ok(self.bot.place(text)?)
+            }
+            None => Ok(self.bot.room_shown_as(text.strip_prefix('#').unwrap_or(text))?),
         }
     }
 

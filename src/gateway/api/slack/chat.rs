@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::Method;
 use super::arguments::object;
-use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::ids::{moment_of, ts};
 use crate::domain::content::bots::{Invocation, Moment, Trigger};
@@ -29,14 +28,7 @@ impl Method<'_, '_> {
 
     /// The same for a message that must show something.
     pub(super) fn text(&mut self, is_stored: bool) -> Outcome<BotMessage> {
-        let message = self.message("text", is_stored)?;
-        let empty = || {
-            Failure::new(
-                "no_text",
-                "the message is empty: text, blocks and attachments have nothing to show",
-            )
-        };
-        Some(message).filter(|message| !message.text.trim().is_empty()).ok_or_else(empty)
+        must_show_something(self.message("text", is_stored)?)
     }
 
     pub(super) fn read(&mut self, room: &str, index: Index) -> Outcome<(Message, Update)> {
@@ -64,7 +56,7 @@ impl Method<'_, '_> {
         }
     }
 
-    /// Posts `message` and `files`, in the thread of `thread_ts` if there is that argument. A mistyped channel makes no room.
+    /// Posts `message` and `files`, in the thread of `thread_ts` if there is that argument.
     pub(super) fn say(
         &mut self,
         room: &str,
@@ -76,13 +68,9 @@ impl Method<'_, '_> {
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
         let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
-        let index = match self.bot.say(room, &said, None) {
-            Err(error) if error.code() == "NOT_FOUND" && room == LOBBY => {
-                self.bot.inside(room, |bot| bot.say(room, &said, None)).map_err(|_| error)
-            }
-            index => index,
-        };
-        index.map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
+        self.bot
+            .post(room, &said, None)
+            .map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
     }
 
     /// Warns if a reply that cannot stand in a thread has `thread_ts`.
@@ -90,27 +78,26 @@ impl Method<'_, '_> {
         self.warnings.extend(self.args.text("thread_ts").map(|_| "ignored_thread_ts".into()));
     }
 
-    /// Like Slack, keeps the text and the blocks of the message at `index` if the arguments have neither. Only a message with controls has
-    /// them apart from its attachments, which are the quotes at the end of its text.
-    fn keep_text(&mut self, room: &str, index: Index) -> Outcome<()> {
-        if ["text", "markdown_text", "blocks"].iter().any(|name| self.args.text(name).is_some()) {
-            return Ok(());
+    /// The new form of the message at `index`. Like Slack, it keeps the text and the blocks if the arguments have neither.
+    fn revised(&mut self, room: &str, index: Index) -> Outcome<BotMessage> {
+        let has = |name: &str| self.args.text(name).is_some();
+        if has("text") || has("markdown_text") || has("blocks") || !has("attachments") {
+            return self.text(true);
         }
         let (msg, details) = self.read(room, index)?;
-        match details.context.and_then(|context| object(context.source?.as_bytes()).ok()) {
-            Some(source) if self.args.text("attachments").is_some() => {
-                let is_markdown = source.get("mrkdwn") == Some(&json!(false));
-                let mut former = source;
-                if let Some(text) = former.remove("text") {
-                    former.insert(if is_markdown { "markdown_text" } else { "text" }.into(), text);
-                }
-                self.args
-                    .complete(&former.into(), &["text", "markdown_text", "blocks", "link_names"]);
-            }
-            _ if ChatText::parse(msg.content.text()).text.starts_with('>') => {}
-            _ => _ = self.warnings.insert("text_not_kept".into()),
+        // Only a message with controls has its source.
+        let Some(mut former) = details.context.and_then(|it| object(it.source?.as_bytes()).ok())
+        else {
+            let mut message = self.message("text", true)?;
+            message.keep_text_of(ChatText::parse(msg.content.text()).text);
+            return must_show_something(message);
+        };
+        let is_markdown = former.get("mrkdwn") == Some(&json!(false));
+        if let Some(text) = former.remove("text") {
+            former.insert(if is_markdown { "markdown_text" } else { "text" }.into(), text);
         }
-        Ok(())
+        self.args.complete(&former.into(), &["text", "markdown_text", "blocks", "link_names"]);
+        self.text(true)
     }
 
     /// The answer that has the message at `index`.
@@ -121,6 +108,13 @@ impl Method<'_, '_> {
             json!({ "channel": self.ids.channel(room), "ts": message["ts"], "text": message["text"], "message": message }),
         )
     }
+}
+
+fn must_show_something(message: BotMessage) -> Outcome<BotMessage> {
+    let reason = "the message is empty: text, blocks and attachments have nothing to show";
+    Some(message)
+        .filter(|message| !message.text.trim().is_empty())
+        .ok_or_else(|| Failure::new("no_text", reason))
 }
 
 pub(super) fn post(method: &mut Method) -> Outcome<Value> {
@@ -157,14 +151,19 @@ pub(super) fn permalink(method: &mut Method) -> Outcome<Value> {
 
 pub(super) fn update(method: &mut Method) -> Outcome<Value> {
     let (room, index) = method.target("ts")?;
-    method.keep_text(&room, index)?;
-    replace(method, &room, index)?;
+    let message = method.revised(&room, index)?;
+    replace(method, &room, index, message)?;
     method.answer_with(&room, index)
 }
 
-/// Puts the message in the arguments in the place of the one at `index`.
-pub(super) fn replace(method: &mut Method, room: &str, index: Index) -> Outcome<()> {
-    let BotMessage { text, panel, .. } = method.text(true)?;
+/// Puts `message` in the place of the one at `index`.
+pub(super) fn replace(
+    method: &mut Method,
+    room: &str,
+    index: Index,
+    message: BotMessage,
+) -> Outcome<()> {
+    let BotMessage { text, panel, .. } = message;
     if method.read(room, index)?.0.sender_id != method.ids.own {
         return Err(Failure::new(
             "cant_update_message",

@@ -71,7 +71,7 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     let (page, filter) = (number("page").transpose()?.unwrap_or(1).max(1), Filter::of(method)?);
     method.bot.catch_up()?;
     let query = query_of(method)?;
-    let mut asked = SearchRequest { query, as_member: true, ..SearchRequest::default() };
+    let mut asked = SearchRequest { query, ..SearchRequest::default() };
     let (mut files, mut total, mut seen) = (Vec::new(), 0, 0);
     loop {
         let found: SearchPage =

@@ -9,7 +9,7 @@ use super::failure::{Failure, Outcome};
 use super::{Method, channels, chat};
 use crate::domain::content::{FileNumber, FilePath, SharedFile, Update, Upload};
 use crate::domain::ids::conversation;
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{ChatText, Index, Kind, Message};
 use crate::gateway::api::Answer;
 use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::{Call, number_of};
@@ -20,6 +20,7 @@ use crate::gateway::slack_text::{Imported, of_webhook};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
 use crate::gateway::web::transfer::Refused;
+use crate::storage::location::Location;
 
 /// The most files of a message.
 const FILES_MAX: usize = 10;
@@ -62,11 +63,13 @@ fn store(call: &mut Call, path: &str) -> Result<u64, Refused> {
     let size = files.reserved(path)?;
     let source: &mut dyn Read = match call.head.length {
         _ if is_form => &mut Form::at_file(&mut *call.body, content_type).map_err(unreadable)?,
-        Length::Bytes(length) => return files.upload(path, length, call.body).map(|()| length),
+        Length::Bytes(length) => {
+            return files.upload(path, length, Location::Remove, call.body).map(|()| length);
+        }
         Length::Absent | Length::Chunked => &mut *call.body,
     };
     let mut file = Exactly::new(source, size).map_err(unreadable)?;
-    let stored = files.upload(path, size, &mut file);
+    let stored = files.upload(path, size, Location::Remove, &mut file);
     stored.map(|()| size).map_err(|refusal| file.fault.map_or(refusal, |fault| (400, fault)))
 }
 
@@ -136,7 +139,9 @@ impl Method<'_, '_> {
             content_of(&self.bot.ask(Message::of(Kind::Upload, "").with_content(&upload))?)?;
         let files = self.bot.client.server.files();
         let mut original = files.download(&from.path).map_err(refused)?;
-        files.upload(&to.path, shared.upload.size, &mut original.file).map_err(refused)?;
+        files
+            .upload(&to.path, shared.upload.size, Location::Keep, &mut original.file)
+            .map_err(refused)?;
         Ok(to.file)
     }
 }
@@ -148,17 +153,29 @@ pub(super) fn info(method: &mut Method) -> Outcome<Value> {
     )
 }
 
-/// A file exists only in its message, so that message is deleted too.
+/// `title` as the text of a message, which mentions nobody.
+fn as_text(title: &str) -> String {
+    let payload = json!({ "blocks": [{ "type": "plain_text", "text": title }] });
+    of_webhook(&payload, &Imported::new()).0
+}
+
+/// A file exists only in its message, so that message is deleted too, unless it has a text of its own.
 pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
     let (_, msg, details) = method.shared_file(&method.args.required("file")?)?;
     let refusal = |reason: &str| Failure::new("cant_delete_file", reason);
     if details.files.len() > 1 {
         return Err(refusal("its message has other files; chat.delete deletes them all"));
     }
+    let text = ChatText::parse(msg.content.text()).text;
+    // A message without a comment shows the name of its file.
+    let is_name =
+        |file: &SharedFile| [&*file.upload.name, &*as_text(&file.upload.name)].contains(&text);
+    if !(text.is_empty() || details.files.iter().any(is_name)) {
+        return Err(refusal("its message has a text; chat.delete deletes both"));
+    }
     chat::remove(method, &msg.room_id, msg.seq.unwrap_or_default()).map_err(|failure| {
         if failure.word == "cant_delete_message" { refusal(&failure.reason) } else { failure }
     })?;
-    method.warnings.insert("message_deleted".into());
     Ok(json!({}))
 }
 
@@ -175,12 +192,7 @@ pub(super) fn share(method: &mut Method) -> Outcome<Value> {
     let titles = || {
         let titles: Vec<_> =
             listed.iter().map(|file| file["title"].as_str().unwrap_or("file")).collect();
-        // A title mentions nobody.
-        of_webhook(
-            &json!({ "blocks": [{ "type": "plain_text", "text": titles.join(", ") }] }),
-            &Imported::new(),
-        )
-        .0
+        as_text(&titles.join(", "))
     };
     let has_comment = !comment.text.trim().is_empty();
     if !has_comment {

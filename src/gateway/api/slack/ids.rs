@@ -6,9 +6,9 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::domain::content::bots::Moment;
-use crate::domain::ids::{Named, conversation, partner};
+use crate::domain::ids::{Named, partner};
 use crate::gateway::api::Server;
-use crate::gateway::api::slack_ids::names_of;
+use crate::gateway::api::slack_ids::{destination_of, names_of};
 pub(super) use crate::gateway::api::slack_ids::{id_of, name_in};
 use crate::gateway::slack_text::{Imported, SlackId};
 
@@ -92,13 +92,7 @@ impl<'a> Ids<'a> {
 
     /// The room or the conversation that the id of a channel or of a user means.
     pub(super) fn room_of(&self, id: &str) -> Option<String> {
-        let with = |other: String| conversation(&self.own, &other);
-        match id.chars().next()? {
-            'D' => name_in(id, 'D').map(with),
-            'U' | 'W' => self.user_of(id).map(with),
-            'C' | 'G' => self.names([SlackId::Destination(id.into())].into()).into_values().next(),
-            _ => None,
-        }
+        destination_of(self.server, id, &self.own)
     }
 }
 

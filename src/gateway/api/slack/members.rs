@@ -2,12 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::channels::LOBBY;
 use super::failure::{Failure, Outcome};
 use super::{Method, channels, users};
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::{Follow, Person};
-use crate::domain::ids::partners;
+use crate::domain::ids::{LOBBY, partners};
 use crate::domain::{Kind, Message};
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {

@@ -40,7 +40,8 @@ fn reply(method: &mut Method, id: &str) -> Outcome<Value> {
     let replaces = !deletes && method.args.flag("replace_original").unwrap_or(by_default);
     if let Some(index) = clicked.filter(|_| replaces) {
         Reply::default().send(&mut method.bot, id)?;
-        return chat::replace(method, room_id, index).map(|()| json!({}));
+        let message = method.text(true)?;
+        return chat::replace(method, room_id, index, message).map(|()| json!({}));
     }
     let message = method.message("text", public)?;
     if let Some(index) = clicked.filter(|_| deletes) {

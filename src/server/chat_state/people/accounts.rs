@@ -237,14 +237,18 @@ impl Account {
         self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
     }
 
-    /// Its lasting logins at the log time `now_ms`, for a session that has logged in with the token `used`.
+    /// Its lasting logins, and all tokens of a person, at the log time `now_ms`, for a session that has logged in with the token `used`.
     pub(crate) fn devices(&self, used: Option<TokenId>, now_ms: u64) -> Vec<Device> {
-        let lasting = self.known_tokens().filter(|(id, it)| id.is_lasting() && !it.is_over(now_ms));
+        let is_listed =
+            |id: &TokenId, it: &KnownToken| id.is_lasting() || self.has_person() && !it.invites;
+        let lasting =
+            self.known_tokens().filter(|(id, it)| is_listed(id, it) && !it.is_over(now_ms));
         let device = |(id, known): (&TokenId, &KnownToken)| Device {
             token: *id,
             device: known.device.clone(),
             expires_ms: known.expires_ms.unwrap_or(NUMBER_MAX),
             is_this: used == Some(*id),
+            is_given: ways_in::WayIn::of_token(*id, known) == ways_in::WayIn::AdminToken,
         };
         lasting.map(device).collect()
     }

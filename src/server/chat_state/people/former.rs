@@ -3,12 +3,14 @@
 //! A person may ask for an export or an erasure long after the account was removed, and others may have had the name before and since. So
 //! the state remembers the last account of each name. All this begins with the [UPGRADE](crate::server::chat_state::upgrade).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
 use super::People;
 use crate::domain::Index;
+use crate::domain::hash::hash_of;
+use crate::domain::provider::Subject;
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
@@ -26,6 +28,14 @@ pub(crate) struct RemovedAccounts {
     pub(crate) former: FormerAccounts,
     /// Those whose messages are not all deleted yet, oldest first.
     pub(crate) erasures: Vec<Erasure>,
+    /// The [digests](digest_of) of their subjects at the identity provider, oldest first. No entry depends on them, because servers of
+    /// version 0.9 keep none: the server that takes a sign-on asks.
+    pub(crate) subjects: VecDeque<String>,
+}
+
+/// Recognises `subject` again, but does not tell who an erased person was.
+fn digest_of(Subject { issuer, id }: &Subject) -> String {
+    hex::encode(&hash_of(&[issuer.as_bytes(), b" ", id.as_bytes()])[..16])
 }
 
 /// A removed account whose messages have to be deleted. Other users may have had its name before and after it.
@@ -59,6 +69,12 @@ impl People {
         self.has_account(name) || self.removed.former.contains_key(name)
     }
 
+    /// Whether `subject` has no account, because that was removed.
+    pub(crate) fn was_removed(&self, subject: &Subject) -> bool {
+        self.name_of_subject(subject).is_none()
+            && self.removed.subjects.contains(&digest_of(subject))
+    }
+
     /// Whether an earlier account had the name of the account `name`.
     pub(crate) fn has_namesake(&self, name: &str) -> bool {
         self.has_account(name) && self.removed.former.contains_key(name)
@@ -82,6 +98,11 @@ impl PeopleEditor<'_> {
         old_lists::exclude_everywhere(self.rooms, name);
         self.marks.forget_notes(name);
         self.files.remove(self.people.card(name).map_or(0, |card| card.photo));
+        let linked = self.people.account(name).and_then(|it| it.linked.as_ref());
+        let digest = linked.map(|it| digest_of(&it.subject));
+        let subjects = &mut self.people.removed.subjects;
+        subjects.extend(digest);
+        subjects.drain(..subjects.len().saturating_sub(FORMER_MAX));
         let since = self.people.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
         self.follow_rights(name);
         self.people.leave_groups(name);

@@ -146,6 +146,11 @@ impl Rooms {
         }
     }
 
+    /// The rooms in which somebody has set rules.
+    pub(crate) fn with_rules(&self) -> impl Iterator<Item = &String> {
+        self.rules.iter().map(|(room_id, _)| room_id)
+    }
+
     /// The rules of `room_id`, if somebody has set any.
     pub(crate) fn rules(&self, room_id: &str) -> Option<&RoomRules> {
         self.rules.get(room_id).map(AsRef::as_ref)

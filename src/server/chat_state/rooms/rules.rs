@@ -109,7 +109,35 @@ impl RoomRules {
     }
 }
 
-impl Rights<'_> {
+impl<'a> Rights<'a> {
+    /// The members of `room_id` whom a ban keeps from joining it, if it is a private room.
+    pub(crate) fn banned_readers(self, room_id: &'a str) -> impl Iterator<Item = &'a String> {
+        let is_private =
+            self.rooms.is_private(room_id) && self.rooms.group_members(room_id).is_none();
+        let has_ban =
+            |rules: &&RoomRules| is_private && rules.any(|rule| matches!(rule, Rule::Ban(_)));
+        self.rooms.rules(room_id).filter(has_ban).into_iter().flat_map(move |rules| {
+            let members = self.rooms.records(room_id).map(|(user, _)| user);
+            members.filter(move |user| {
+                rules.bans(user)
+                    && !self.is_invited(user, rules)
+                    && !self.may_moderate(user, room_id)
+            })
+        })
+    }
+
+    fn is_invited(self, user: &str, rules: &RoomRules) -> bool {
+        rules.rules.iter().any(|(rule, since)| {
+            matches!(rule, Rule::Invited(name) if **name == *user)
+                && self.people.is_still_owned(user, *since)
+        })
+    }
+
+    fn may_moderate(self, user: &str, room_id: &str) -> bool {
+        self.people.account(user).is_some_and(|it| it.role >= Role::Moderator)
+            || self.is_moderator(user, room_id)
+    }
+
     /// The rules and moderators of `room_id`, without the rights of names that have other owners now.
     pub(crate) fn present_rules(self, room_id: &str) -> RoomRules {
         let mut rules = self.rooms.rules(room_id).cloned().unwrap_or_default();
@@ -179,12 +207,8 @@ impl Rights<'_> {
     /// Whether the rules of `room_id` let the account `user` find and join it without a key.
     pub(crate) fn is_open_to(self, user: &str, room_id: &str) -> bool {
         let Some(rules) = self.rooms.rules(room_id) else { return true };
-        let is_invited = rules.rules.iter().any(|(rule, since)| {
-            matches!(rule, Rule::Invited(name) if **name == *user)
-                && self.people.is_still_owned(user, *since)
-        });
-        let moderates = self.people.account(user).is_some_and(|it| it.role >= Role::Moderator)
-            || self.is_moderator(user, room_id);
+        let (is_invited, moderates) =
+            (self.is_invited(user, rules), self.may_moderate(user, room_id));
         let is_let_in = (is_invited || !rules.bans(user) && rules.admits(user))
             && !rules.any(|rule| matches!(rule, Rule::Key(_)));
         (moderates || is_let_in) && (!rules.has(&Rule::Secret) || self.marks.follows(user, room_id))

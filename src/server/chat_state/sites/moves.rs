@@ -128,6 +128,11 @@ impl Sites {
         self.is_empty() || self.publishes(&Class::Person.of(user))
     }
 
+    /// Whether this site changes the members of `room_id` now.
+    pub(crate) fn decides_about(&self, room_id: &str) -> bool {
+        self.is_empty() || self.publishes(&Class::Room.of(room_id))
+    }
+
     /// Whether an account or a room is on its way to this site. Until it has arrived with its retention, the site drops no messages.
     pub(crate) fn is_receiving(&self) -> bool {
         let directory = &self.directory;

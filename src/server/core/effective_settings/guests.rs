@@ -1,4 +1,4 @@
-//! Whether guests may chat. One server that was started without `--guests no` must not open the cluster.
+//! Whether guests may chat. One server that was started with `--guests yes` must not open the cluster.
 //!
 //! A server refuses guests as long as any server refused them when the two last met. That server may since have stopped, or been removed.
 //! The shell keeps the list [on disk](crate::storage::refusers). A rolling restart still changes the setting, in both directions.

@@ -7,7 +7,7 @@
 //!                                └ every server applies it, and ends the sessions that may not stay
 //! ```
 //!
-//! An operator proves the cluster's key. Where there is none, it must be on the same machine as the server. An admin is
+//! An operator proves the cluster's key. Where there is none, it must be on the same machine as the server, and no proxy. An admin is
 //! a client whose account has that role. Whether an admin may make a change is decided when the entry is applied, so a
 //! change that was committed before counts.
 
@@ -18,6 +18,7 @@ use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
 use crate::domain::content::{
     AccessChange, AccountContent, NewLogin, OUTDATED, OwnLogin, Position, Role,
 };
+use crate::domain::ids::LOBBY;
 use crate::domain::ids::Name;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, invalid, parse, tag_of};
@@ -27,7 +28,7 @@ use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::FactorProof;
 use crate::server::chat_state::accounts::ways_in::WayIn;
-use crate::server::chat_state::{Change, ReplicatedStorage};
+use crate::server::chat_state::{Account, Change, Denial, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
@@ -78,6 +79,20 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, core, msg, &asked)?;
+    if let AccountContent::Token { name, token } = &asked
+        && !request.session.is_empty()
+    {
+        // The account may just have got its password at another server.
+        engine.must_be_current(&conn.to_string(), msg)?;
+        let is_imported = |it: &Account| engine.storage.imports.has_account(it.since);
+        if engine
+            .storage
+            .account(name)
+            .is_some_and(|it| !it.takes_token_from_admin(token.id, is_imported(it)))
+        {
+            return Err(Denial::TOKEN_OF_PERSON.of(msg).into());
+        }
+    }
     if restricted
         && !matches!(
             asked,
@@ -90,6 +105,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, core, msg, &asked, webhook)?;
         names::must_be_no_title(engine, core, request, &webhook.room)?;
+        if webhook.room.as_str() != LOBBY && !names::exists(engine, core, &webhook.room) {
+            let text = text!("there is no room {room}; make it first", room = webhook.room);
+            return Err(text.invalid(&msg.message_id).into());
+        }
     }
     if let AccountContent::Access { room, .. } = &asked {
         names::must_be_no_title(engine, core, request, room)?;
@@ -308,12 +327,8 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request,
 impl Core {
     /// The session under which the change that `request` asks for is forwarded. Without a session, it must come from an operator.
     pub(crate) fn author_of(&self, request: Request) -> Result<String, RequestError> {
-        let addr = self.conns.get(&request.conn).map(|conn| conn.addr.ip().to_canonical());
-        let is_local = addr.is_some_and(|addr| addr.is_loopback());
         match request.session {
-            "" if request.is_trusted(self) && (self.config.key.is_some() || is_local) => {
-                Ok(operator_session(self, request.conn))
-            }
+            "" if request.is_of_operator(self) => Ok(operator_session(self, request.conn)),
             "" => Err(RequestError::KeyNeeded),
             session => Ok(session.into()),
         }

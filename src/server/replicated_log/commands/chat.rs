@@ -13,9 +13,10 @@ use crate::domain::refusal_text::text;
 use crate::domain::request_checks::invalid;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
-use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Change, Denial, Effect, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
+use crate::server::replicated_log::notices::is_visitor;
 use crate::server::replicated_log::services::{files, link_previews};
 
 pub(super) const HANDLER: Handler =
@@ -76,6 +77,10 @@ impl LogEngine {
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
             let found = self.storage.messages.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
+            // IRC clients put any id into this tag, so only the reply of an API is refused.
+            if is_visitor(core, conn) && self.storage.messages.message(room_id, index) == Ok(None) {
+                return Err(Denial::NoMessage(index).of(&entry).into());
+            }
             core.charge(conn, REWRITE_WORK, step);
         }
         if planted::ack_before_commit() {

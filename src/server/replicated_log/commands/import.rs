@@ -12,19 +12,23 @@ use std::collections::BTreeSet;
 use std::ops::Bound::Unbounded;
 
 use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, account};
-use crate::domain::content::Profile;
 use crate::domain::content::home::TEAM_BYTES_MAX;
-use crate::domain::content::import::{Fact, FoundPost, Import, ImportItem, Readers, Survey};
+use crate::domain::content::import::{
+    Appended, Fact, FoundPost, Import, ImportItem, PostRevision, Readers, Survey,
+};
+use crate::domain::content::{Edit, Profile};
 use crate::domain::emoji::{LOGO, own_name};
 use crate::domain::ids::partners;
 use crate::domain::input::language::check_tag;
+use crate::domain::raft_content::Erase;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
-use crate::domain::{Kind, Message, RequestError};
+use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::{Change, Denial, Overview};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
+use crate::server::replicated_log::upkeep::erasure::erase_entry;
 use crate::server::replicated_log::upkeep::retention::Policy;
 
 /// The most facts of a page.
@@ -43,7 +47,24 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let session = &core.author_of(request)?;
     core.keep_operator(conn, session, step);
-    let Import { items, survey, access, after, find } = parse(msg)?;
+    let Import { items, survey, access, after, find, list, revisions } = parse(msg)?;
+    if let Some(listing) = list {
+        engine.must_be_current(&conn.to_string(), msg)?;
+        if engine.storage.applied() < listing.as_of {
+            return Err(not_ready(&msg.message_id, "the changes are not committed yet"));
+        }
+        let page = engine.storage.imports.list(&engine.storage.messages, &listing);
+        request.send(&core.ack(msg).with_content(&page.map_err(|_| engine.blocks.wait(request))?));
+        return Ok(());
+    }
+    if !revisions.is_empty() {
+        let last = revise(engine, core, revisions, step);
+        let index = last.ok_or_else(|| {
+            not_ready(&msg.message_id, "only the leader changes imported messages")
+        })?;
+        request.send(&core.ack(msg).with_content(&Appended { index }));
+        return Ok(());
+    }
     if let Some((source, key)) = find {
         engine.must_be_current(&conn.to_string(), msg)?;
         let (imports, messages) = (&engine.storage.imports, &engine.storage.messages);
@@ -74,6 +95,33 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         engine.forward(conn, session, entry, step);
     }
     Ok(())
+}
+
+/// Appends an EDIT in the name of the sender, or an ERASE, for each of `revisions`. Returns the end of the log, unless this server does not
+/// lead or cannot append now. The rules of the room may refuse an edit, so the importer reads the result.
+fn revise(
+    engine: &mut LogEngine,
+    core: &Core,
+    revisions: Vec<PostRevision>,
+    step: &Step,
+) -> Option<Index> {
+    // An entry that needs a lost block would stop all later ones.
+    (engine.count_missing_blocks() == 0).then_some(())?;
+    let mut appender = engine.appender();
+    let storage = appender.storage;
+    for PostRevision { room, index, edit } in revisions {
+        let Some(room_id) = storage.imports.room_name(&room) else { continue };
+        let Some((by, text)) = edit else {
+            appender.append_own(erase_entry(core, room_id, &Erase::Message(index)), step)?;
+            continue;
+        };
+        if storage.account(&by).and_then(|it| it.leaders_login(storage.log_time_ms())).is_some() {
+            let entry =
+                Message::of(Kind::Edit, &*by).in_room(room_id).with_content(&Edit { index, text });
+            appender.append_as(&by, vec![entry], step)?;
+        }
+    }
+    Some(appender.log.last())
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
@@ -115,7 +163,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
             .then(|| engine.storage.files.reserved_by(entry));
         let path = reserved
             .flatten()
-            .map(|it| files::file_path(engine, core, IMPORTER, it.shared.file, ""));
+            .map(|it| files::upload_path(engine, core, IMPORTER, it.shared.file, ""));
         let ack = path.iter().fold(core.ack(entry), Message::with_content);
         step.cm.send_to_conn(*conn, &ack.to_frame());
     }

@@ -9,7 +9,7 @@
 //! The server checks the request, and appends the change as an operator would. The entry names the index of that check, so it
 //! [changes nothing](LogEngine::is_outdated) if a reset or a revocation came in between.
 //!
-//! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay.  
+//! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it.
 
 use serde::{Deserialize, Serialize};
 
@@ -87,7 +87,7 @@ impl LogEngine {
             }
             (OwnLogin::Forget { token: Some(id) }, _)
             | (OwnLogin::Forget { token: None }, Some(id))
-                if id.is_lasting() =>
+                if id.is_lasting() || self.storage.people.must_be_person(session).is_ok() =>
             {
                 AccountContent::Revoke { name, token: Some(id.to_string()) }
             }

@@ -43,6 +43,15 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let TimerRequest::Set(timer) = &mut asked {
         timer.notice = None;
     }
+    let room_id = match &asked {
+        TimerRequest::Set(timer) if timer.what == Purpose::Message => Some(&msg.room_id),
+        TimerRequest::Change { id, .. } => {
+            storage.marks.timers(user).iter().find(|it| it.id == *id).map(|it| &it.room_id)
+        }
+        _ => None,
+    };
+    let is_outside = asked.repeat().is_some()
+        && room_id.is_some_and(|it| !storage.rights().may_repeat_in(user, it));
     let mut entry = request.entry(&asked);
     match asked {
         TimerRequest::List => {
@@ -70,6 +79,11 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             entry.room_id.clone_from(room_id);
         }
         _ => {}
+    }
+    if is_outside {
+        // The user may just have joined the room at another server.
+        engine.must_be_current(session, msg)?;
+        return Err(Denial::REPEAT_OF_OUTSIDER.of(msg).into());
     }
     engine.submit_note(core, request, entry, 1)
 }

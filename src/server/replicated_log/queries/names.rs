@@ -5,10 +5,11 @@ use serde::Deserialize;
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::content::Role;
 use crate::domain::content::bots::Moment;
-use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought};
+use crate::domain::content::resolve::{ID_MARK, Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{Name, partners};
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{invalid, parse};
+use crate::domain::shown_names::key_of;
 use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::Denial;
 use crate::server::replicated_log::is_used;
@@ -83,11 +84,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     if let ([name], [only]) = (&names[..], &mut found[..])
         && only.ids.is_empty()
     {
-        let (people, rooms) = (&engine.storage.people, &engine.storage.rooms);
+        let people = &engine.storage.people;
         let manages = session.is_empty() || people.must_be(Role::Admin, session).is_ok();
         only.was_removed = of == Sought::Person && manages && people.knows_account(name);
-        only.is_near_private_title = of == Sought::Room
-            && rooms.private_near(name).any(|id| engine.may_know(core, reader(session), id));
     }
     if let ([name], [only], Sought::Person, "") = (&names[..], &mut found[..], of, session) {
         let user = only.ids.first().unwrap_or(name);
@@ -135,7 +134,8 @@ pub(crate) fn meaning(
         Name::is_valid(id)
             && exists(engine, core, id)
             && (engine.may_know(core, reader(session), id)
-                || id.eq_ignore_ascii_case(name) && storage.may_read(session, id))
+                || id.eq_ignore_ascii_case(name.trim_start_matches(ID_MARK))
+                    && storage.may_read(session, id))
     };
     let knows_user = |other: &str| storage.rights().may_know_user(user, other);
     let (mut ids, shown) = match of {
@@ -151,7 +151,12 @@ pub(crate) fn meaning(
         }
     };
     ids.truncate(FOUND_MAX);
+    let is_other_title = |id: &String| {
+        *id == key_of(name.trim().trim_start_matches('#')) && storage.rooms.is_title_of_other(id)
+    };
     Meaning {
+        is_other_title: (of, prefer) == (Sought::Room, Prefer::Neither)
+            && ids.iter().any(is_other_title),
         chars: if ids.is_empty() { 0 } else { shown.chars().count() as u64 },
         ids,
         ..Meaning::default()

@@ -10,7 +10,7 @@ use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
 use crate::domain::input::quantity::size_text;
 use crate::domain::refusal_text::text;
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::ticket::Ticket;
+use crate::domain::ticket::{Purpose, Ticket};
 use crate::domain::{Index, Key, Kind, Message, RefusedRequest};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
@@ -146,7 +146,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         core.refuse(answer.conn, Denial::NoFile.to_error(&entry.message_id, entry), step);
         return;
     };
-    let path = file_path(engine, core, answer.session(), shared.file, &shared.upload.name);
+    let path = upload_path(engine, core, answer.session(), shared.file, &shared.upload.name);
     let told = Message::of(entry.kind(), core.server_id.as_str()).with_id(&entry.message_id);
     step.cm.send_to_conn(answer.conn, &told.with_content(&path).to_frame());
 }
@@ -160,7 +160,7 @@ fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handle
     let Request { conn, session, msg, step, .. } = request;
     let FileNumber { file } = parse(msg)?;
     if Overview(&engine.storage).may_see_photo(session, file) {
-        request.reply(core, &file_path(engine, core, session, file, "photo"));
+        request.reply(core, &download_path(engine, core, request, file, "photo"));
         core.charge(conn, 2 * REQUEST_WORK, step);
         return Ok(());
     }
@@ -171,7 +171,7 @@ fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handle
     };
     let name =
         details.files.iter().find(|it| it.file == file).map_or("preview", |it| &it.upload.name);
-    request.reply(core, &file_path(engine, core, session, file, name));
+    request.reply(core, &download_path(engine, core, request, file, name));
     let room_id = room_id.to_string();
     note_visit(engine, core, (request.user, &room_id), step);
     core.charge(conn, 2 * REQUEST_WORK, step);
@@ -207,14 +207,29 @@ pub(crate) fn ticket_key_of(cluster: crate::domain::ClusterId, core: &Core) -> K
     core.config.key.clone().unwrap_or_else(|| Key::new(of_id().into()))
 }
 
-pub(crate) fn file_path(
+/// Where `session` puts the bytes of `file`.
+pub(crate) fn upload_path(
     engine: &LogEngine,
     core: &Core,
     session: &str,
     file: Index,
     name: &str,
 ) -> FilePath {
-    let ticket = Ticket::of_session(file, session, engine.storage.log_time_ms());
+    let purpose = Purpose::upload(engine.storage.log_time_ms());
+    let ticket = Ticket { file, purpose, holder: session };
+    FilePath { file, path: ticket.to_path(name, &ticket_key(engine, core)) }
+}
+
+/// Where the sender of `request` gets the bytes of `file`.
+fn download_path(
+    engine: &LogEngine,
+    core: &Core,
+    request: Request,
+    file: Index,
+    name: &str,
+) -> FilePath {
+    let purpose = Purpose::download(request.step.wall_ms);
+    let ticket = Ticket { file, purpose, holder: request.session };
     FilePath { file, path: ticket.to_path(name, &ticket_key(engine, core)) }
 }
 

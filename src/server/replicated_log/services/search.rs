@@ -220,11 +220,7 @@ fn begin_search(
             ids => ids,
         };
     let zone = (asked.time_zone.as_deref().and_then(zone_named), asked.utc_offset_min.unwrap_or(0));
-    let reading = match (asked.typed, asked.strict) {
-        (false, _) => Reading::Exact,
-        (true, false) => Reading::Typed,
-        (true, true) => Reading::Strict,
-    };
+    let reading = if asked.typed { Reading::Typed } else { Reading::Exact };
     let mut query =
         Query::resolve(&asked.query, user, zone, reading, &ids_of).map_err(|fault| {
             RefusedRequest {
@@ -252,7 +248,7 @@ fn begin_search(
         None => (None, Some(source_of(known.addr.ip()))),
     });
     let (owner, session) = (owner.unwrap_or_default(), session.into());
-    let member = asked.as_member.then(|| user.into());
+    let member = asked.as_member.unwrap_or(true).then(|| user.into());
     let (typist, before) = (asked.typed.then(|| user.into()), asked.before);
     let language = engine.storage.people.preferred_tag(user).filter(|_| asked.typed);
     let similar_for = (!asked.exact).then(|| language.unwrap_or_default().into());

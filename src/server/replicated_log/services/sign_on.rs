@@ -24,7 +24,7 @@ use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::server::chat_state::Account;
 use crate::server::chat_state::Denial;
-use crate::server::chat_state::accounts::logins::{LoginEntry, SignedOn, Source};
+use crate::server::chat_state::accounts::logins::{LoginEntry, REMOVED, SignedOn, Source};
 use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::own_login::device_name;
@@ -246,7 +246,9 @@ fn admit(
     let SignOns { choosing, refusals, .. } = &mut engine.services.sign_on;
     let who =
         if identity.is_nameless { &*identity.subject.id } else { &*identity.name }.to_string();
+    let links = matches!(asked, SignOn::Finish { link: Some(_), .. });
     let signed = match name_for(&engine.storage, core, asked, &identity) {
+        _ if !links && engine.storage.people.was_removed(&identity.subject) => Err(REMOVED.of(msg)),
         Ok(name) => {
             entry_of(&engine.storage, core, msg, asked.clone(), Identity { name, ..identity })
         }

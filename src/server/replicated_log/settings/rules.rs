@@ -35,7 +35,7 @@ pub(crate) struct Rules {
 impl Default for Rules {
     fn default() -> Self {
         Self {
-            takes_guests: true,
+            takes_guests: false,
             is_registration_open: false,
             passwords: Passwords::Yes,
             retain: Retain::Everything,

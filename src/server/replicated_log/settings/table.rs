@@ -74,7 +74,10 @@ pub(crate) const SETTINGS: [Setting; 17] = [
     },
     Setting {
         name: "guests",
-        flag: Some(("WHETHER", "Whether users without a password may chat: yes or no")),
+        flag: Some((
+            "WHETHER",
+            "Whether users without a password may chat: yes or no. The design ring has no accounts, so there the default is yes",
+        )),
         set: |rules, text| store(&mut rules.takes_guests, yes_or_no(text)),
         text: |rules| yes_no(rules.takes_guests),
     },

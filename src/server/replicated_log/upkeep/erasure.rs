@@ -64,7 +64,7 @@ pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
 }
 
 /// An ERASE of the leader in `room_id`.
-pub(super) fn erase_entry(core: &Core, room_id: &str, erase: &impl Serialize) -> Message {
+pub(crate) fn erase_entry(core: &Core, room_id: &str, erase: &impl Serialize) -> Message {
     let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
     Message { session: Some("operator".into()), ..entry.with_content(erase) }
 }

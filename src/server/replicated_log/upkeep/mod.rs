@@ -6,6 +6,7 @@
 //! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
 //! | [`parking`] | moves the ends of quiet rooms to the store |
 //! | [`timers`] | sends reminders and later messages |
+//! | [`lapses`] | ends the memberships, repeating messages and tokens that have lost their ground |
 //! | [`old_rules`], [`trial`] | brings an old chat up to the served rules; begins and ends the trial of an upgrade |
 //! | [`withdrawals`] | after a restore to an earlier time, revokes what was revoked since |
 //! | [`machines`] | records the members' addresses and the chat's lineage, and dials the members after a restart |
@@ -39,6 +40,7 @@ pub(super) mod compaction;
 pub(super) mod copies;
 mod cut_off;
 pub(super) mod erasure;
+mod lapses;
 mod machines;
 pub(super) mod old_rules;
 mod parking;
@@ -72,6 +74,7 @@ pub(super) struct Upkeep {
     /// Leader: the last entry that it has appended for a timer.
     fired: Index,
     new_timers: timers::NewTimers,
+    lapses: lapses::Lapses,
     /// Leader: the last entry with which it has confirmed the time.
     confirmed: Index,
     /// Leader: its last entry about the trial of an upgrade.
@@ -210,6 +213,7 @@ impl LogEngine {
     /// Notes an entry that was applied.
     pub(super) fn note_applied(&mut self, entry: &Decoded) {
         self.upkeep.new_timers.note(&self.storage, entry);
+        self.upkeep.lapses.note(&self.storage, entry);
         self.upkeep.compaction.note_applied(entry);
         self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
     }
@@ -221,6 +225,13 @@ impl LogEngine {
         note_cluster(&self.log, core);
         self.follow_leader(core, step);
         super::sites::settle(self, core, step);
+        // At once, so that a message after the answer to a ban also follows the exclusion.
+        if self.log.state() == ServerState::Leader {
+            let Self { storage, log, clocks, pipeline, upkeep, .. } = self;
+            upkeep
+                .lapses
+                .end(&mut Appender { storage, log, clocks, notes: &mut pipeline.appender }, step);
+        }
     }
 
     /// Handles a change of leader, and resumes everything that waited for one.
@@ -233,6 +244,7 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         self.withdrawals.appended = 0;
+        self.upkeep.lapses = lapses::Lapses::default();
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
         (self.upkeep.trial_entry, self.upkeep.last_forget, self.upkeep.old_rules) =
             Default::default();

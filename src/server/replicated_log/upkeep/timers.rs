@@ -45,6 +45,7 @@ impl Upkeep {
         let now_ms = Overview(storage).safe_ms(step.wall_ms, 0);
         let waits = |user: &String, timer: &Timer| {
             timer.at > safe_ms && !new.contains(&(user.clone(), timer.at))
+                || storage.rights().is_repeat_of_outsider(user, timer)
         };
         let due = Overview(storage).due_timers(now_ms, waits);
         let due = due.chain(Overview(storage).corrected_plans(now_ms)).take(FIRED_MAX);

@@ -26,6 +26,7 @@ use crate::server::core::Core;
 use crate::server::core::jobs::Reports;
 use crate::server::replicated_log::services::files;
 use crate::server::replicated_log::{LogEngine, sites};
+use crate::storage::location::Location;
 use crate::storage::uploads::{FileId, Uploads};
 use crate::system::threads::Threads;
 
@@ -91,8 +92,14 @@ impl Files for Shell {
         self.kept().ok_or_else(gone)?.service(self).reserved(path)
     }
 
-    fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
-        self.kept().ok_or_else(gone)?.service(self).upload(path, size, body)
+    fn upload(
+        &self,
+        path: &str,
+        size: u64,
+        location: Location,
+        body: &mut dyn Read,
+    ) -> Result<(), Refused> {
+        self.kept().ok_or_else(gone)?.service(self).upload(path, size, location, body)
     }
 
     fn download(&self, path: &str) -> Result<Download, Refused> {
@@ -110,7 +117,7 @@ fn gone() -> Refused {
 
 impl Files for FileService<'_> {
     fn reserved(&self, path: &str) -> Result<u64, Refused> {
-        let (Ticket { file, .. }, _) = self.ticket(path)?;
+        let Ticket { file, .. } = self.upload_ticket(path)?;
         // Another server may have made the reservation just now.
         let size = self.wait_for(APPLY_WAIT, |engine| {
             (engine.storage.applied() >= file)
@@ -119,8 +126,14 @@ impl Files for FileService<'_> {
         size.flatten().ok_or_else(gone)
     }
 
-    fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
-        let (Ticket { file, holder: session, .. }, _) = self.ticket(path)?;
+    fn upload(
+        &self,
+        path: &str,
+        size: u64,
+        location: Location,
+        body: &mut dyn Read,
+    ) -> Result<(), Refused> {
+        let Ticket { file, holder: session, .. } = self.upload_ticket(path)?;
         let known = self.look(|engine, _| {
             let (storage, known) = (&engine.storage, engine.storage.files.file(file)?);
             let is_own = |user| {
@@ -149,12 +162,21 @@ impl Files for FileService<'_> {
             return Err(full());
         }
         let differs = || (409, "Other bytes were uploaded under this path before.".to_string());
-        let hash =
-            self.folder.write(file, (size, hash), body).map_err(|error| match error.kind() {
+        let location = if session == IMPORTER { Location::Keep } else { location };
+        let hash = self.folder.write_upload(file, (size, hash), location, body).map_err(
+            |error| match error.kind() {
+                ErrorKind::Unsupported => (
+                    400,
+                    sentence!(
+                        "The location cannot be removed from this file. Send it in a ZIP archive."
+                    )
+                    .into(),
+                ),
                 ErrorKind::StorageFull | ErrorKind::QuotaExceeded => full(),
                 ErrorKind::InvalidData => differs(),
                 _ => unstored(error),
-            })?;
+            },
+        )?;
         self.cache.filter(|it| it.is_own()).map_or(Ok(()), |it| it.put((file, hash))).map_err(
             |error| {
                 if known.is_some_and(|(_, first)| first.is_none()) {
@@ -192,6 +214,11 @@ impl Files for FileService<'_> {
             }
             (hash, !self.checks.has_failed((file, hash)))
         } else {
+            let wall_ms =
+                self.shell.step_engine(|engine, _, step| engine.clocks.corrected(step).wall_ms);
+            if !ticket.purpose.allows_download(wall_ms) {
+                return Err(gone());
+            }
             // This server may not have applied the message yet.
             let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.files.file(file) {
                 Some(known) if known.waiting().is_some() => None,
@@ -258,17 +285,19 @@ impl FileService<'_> {
             return Err(not_ready());
         }
         let (ticket, name) = Ticket::parse(path, &self.key()).ok_or_else(gone)?;
+        let is_current = |engine: &LogEngine| {
+            (engine.storage.applied() >= ticket.file.max(engine.log.committed())).then_some(())
+        };
         if !ticket.is_of_server() {
-            let now_ms = self.wait_for(APPLY_WAIT, |engine| {
-                let is_current =
-                    engine.storage.applied() >= ticket.file.max(engine.log.committed());
-                is_current.then(|| engine.storage.log_time_ms())
-            });
-            if ticket.is_expired(now_ms.ok_or_else(not_ready)?) {
-                return Err(gone());
-            }
+            self.wait_for(APPLY_WAIT, is_current).ok_or_else(not_ready)?;
         }
         Ok((ticket, name))
+    }
+
+    fn upload_ticket<'a>(&self, path: &'a str) -> Result<Ticket<'a>, Refused> {
+        let (ticket, _) = self.ticket(path)?;
+        let log_time_ms = self.look(|engine, _| engine.storage.log_time_ms());
+        ticket.purpose.allows_upload(log_time_ms).then_some(ticket).ok_or_else(gone)
     }
 
     /// The number of the file that `ticket` means. Another site knows only its hash.

@@ -15,11 +15,12 @@ pub(crate) fn decoded(coding: &str, body: Vec<u8>, bytes_max: usize) -> Option<(
     // Some sites leave out the header that `deflate` needs (RFC 9110, 8.4.1.2).
     let has_header = body.first().is_some_and(|method| method & 0x0f == 8);
     let decoder: Box<dyn Read> = match &*coding.trim().to_ascii_lowercase() {
-        "" | "identity" => return Some((body, true)),
         "gzip" | "x-gzip" => Box::new(MultiGzDecoder::new(&mut rest)),
         "deflate" if has_header => Box::new(ZlibDecoder::new(&mut rest)),
         "deflate" => Box::new(DeflateDecoder::new(&mut rest)),
-        _ => return None,
+        "br" | "zstd" | "compress" => return None,
+        // As in a browser, a word that is no coding leaves the bytes as they are.
+        _ => return Some((body, true)),
     };
     let is_whole = decoder.take(bytes_max as u64).read_to_end(&mut plain).is_ok();
     let is_inflated = plain.len() == bytes_max && (body.len() - rest.len()) * RATIO_MAX < bytes_max;
@@ -60,6 +61,7 @@ mod tests {
         for (coding, body) in encoded(&vec![b' '; 2 << 20]) {
             assert_eq!(decoded(coding, body, 1 << 20), None);
         }
+        assert_eq!(decoded("UTF-8", page.clone(), 1 << 20), Some((page.clone(), true)));
         assert_eq!(decoded("br", page, 1 << 20), None);
     }
 }

@@ -15,6 +15,7 @@ const CANDIDATES_MAX: usize = 3;
 /// A part of an address that marks a login, in lower case and without `-` and `_`.
 const LOGINS: [&str; 9] =
     ["auth", "authorize", "login", "logon", "oauth", "saml", "servicelogin", "signin", "sso"];
+const MANUALS: [&str; 6] = ["wiki", "docs", "doc", "guides", "help", "blog"];
 /// A small file can decode to a picture that fills the memory of the writer's browser.
 const PIXELS_MAX: usize = 25_000_000;
 /// A smaller picture is an icon, or counts visitors.
@@ -78,9 +79,12 @@ pub(super) fn card_of(
     let mut visit =
         Visit { chat: chat_url.and_then(|url| Url::parse(url).ok()), get, redirects: 0 };
     let first = resolved(None, &address_of(link))?;
-    let mut next = first.clone();
+    // The last page that has sent the visitor on. It keeps its card if that leads to a download or an app.
+    let (mut next, mut former) = (first.clone(), None);
     let (url, page) = loop {
-        let (url, content_type, body) = visit.follow(next, Wanted::Page)?;
+        let Some((url, content_type, body)) = visit.follow(next, Wanted::Page) else {
+            break former.filter(|_| visit.redirects <= REDIRECTS_MAX)?;
+        };
         if Wanted::Page.for_type(&content_type) == Wanted::Picture {
             return is_usable_picture(&body).then_some((card_of_picture(link, &first)?, body));
         }
@@ -90,6 +94,7 @@ pub(super) fn card_of(
         match page.refresh.as_ref().and_then(|target| resolved(Some(&base), target)) {
             Some(target) if target != url => {
                 (next, visit.redirects) = (target, visit.redirects + 1);
+                former = Some((base, page)).filter(|(_, page)| !page.asks_for_password);
             }
             _ if visit.redirects > 0
                 && (page.asks_for_password || is_login(&url) && !is_login(&first)) =>
@@ -147,9 +152,10 @@ fn resolved(base: Option<&Url>, reference: &str) -> Option<Url> {
     Some(url)
 }
 
-/// Whether the host or the path of `url` marks a login.
+/// Whether the host or the path of `url` marks a login. Below the folder of a manual, such a word is only a topic.
 fn is_login(url: &Url) -> bool {
-    let parts = url.host_str().into_iter().chain(url.path().split('/'));
+    let path = url.path().split('/').take_while(|part| !MANUALS.contains(&&*part.to_lowercase()));
+    let parts = url.host_str().into_iter().chain(path);
     let words = parts.filter_map(|part| part.split('.').next());
     words
         .map(|word| word.to_lowercase().replace(['-', '_'], ""))
@@ -267,11 +273,24 @@ mod tests {
             ("doc", "/welcome", form, false),
             ("doc", "/news", with_title, true),
             ("doc", "/how-to-login", plain, true),
+            ("doc", "/wiki/OAuth", plain, true),
+            ("doc", "/docs/guides/auth", plain, true),
+            ("doc", "/wiki/login", form, false),
             ("docs/login", "/docs/login/", plain, true),
         ] {
             let answers = vec![Answer::Redirect(location.into()), body(page.as_bytes())];
             let found = script(&format!("https://a.example/{link}"), answers).0;
             assert_eq!(found.is_some(), has_card, "{location}");
+        }
+    }
+
+    #[test]
+    fn a_page_that_starts_a_download_or_an_app_keeps_its_card() {
+        for target in ["a.zip", "app://open"] {
+            let page =
+                format!("<title>A</title><meta http-equiv=refresh content='0;url={target}'>");
+            let found = script("https://a.example/get", vec![body(page.as_bytes())]).0;
+            assert_eq!(found.unwrap().0.title, "A", "{target}");
         }
     }
 

@@ -112,7 +112,10 @@ impl Client<Pusher> for PushClient {
         match request.send(&body[..]) {
             Ok(answer) if answer.status().is_success() => Outcome::Taken,
             Ok(mut answer) => {
-                let words = words_of(answer.body_mut().as_reader(), &to.endpoint);
+                // Microsoft's service sends no body.
+                let told = answer.headers().get("x-wns-error-description").cloned();
+                let told = told.as_ref().map_or(&[][..], |value| value.as_bytes());
+                let words = words_of(told.chain(answer.body_mut().as_reader()), &to.endpoint);
                 let wait = http_client::header(&answer, "retry-after");
                 outcome_of(answer.status().as_u16(), &words, wait, now_ms)
             }

@@ -1,13 +1,13 @@
 //! LOGIN: accounts that belong to a subject of the identity provider, tokens that people make, and what admins do about second factors.
 //!
 //! A sign-on becomes an ordinary token, so sessions and failovers need no provider. Nothing renews that token. A linked account has no
-//! password, and the tokens that its owner makes rest between the end of one sign-on and the next. So nothing but a token from an admin
+//! password, and the tokens that its owner makes rest between the end of one sign-on and the next. So nothing but a token from an operator
 //! outlasts the removal of a person at the provider.
 
 use serde::{Deserialize, Serialize};
 
 use super::ways_in::{Audited, WayIn};
-use super::{Account, KnownToken};
+use super::{Account, KnownToken, Login};
 use crate::domain::content::audit::{Act, Record};
 use crate::domain::content::login::{Meaning, Passwords};
 use crate::domain::content::{NewToken, Role};
@@ -37,6 +37,8 @@ const HAS_FACTOR: Denial =
     Denial::SignOn(sentence!("an admin must reset the account's second factor first"));
 pub(crate) const USED_CODE: Denial =
     Denial::Forbidden(sentence!("this code was used already; log in"));
+pub(crate) const REMOVED: Denial =
+    Denial::SignOn(sentence!("your account was removed; ask an admin for an invitation"));
 const DISABLED: Denial = Denial::SignOn(sentence!("your account is disabled"));
 
 /// What ties an account to the provider.
@@ -109,10 +111,35 @@ impl Account {
 
     /// Whether only programs use it: nobody owns it or is invited to it, or only JWTs have signed on.
     pub(crate) fn is_bot(&self) -> bool {
-        let has_person = self.verifier.is_some()
-            || self.linked.as_ref().is_some_and(|it| it.until_ms > 0)
-            || self.tokens.values().any(|it| it.invites);
-        !has_person && (self.came_as_bot || self.linked.is_some() || !self.tokens.is_empty())
+        let is_invited = self.tokens.values().any(|it| it.invites);
+        !(self.has_person() || is_invited)
+            && (self.came_as_bot || self.linked.is_some() || !self.tokens.is_empty())
+    }
+
+    /// Whether a person logs in to it.
+    pub(crate) fn has_person(&self) -> bool {
+        self.verifier.is_some() || self.linked.as_ref().is_some_and(|it| it.until_ms > 0)
+    }
+
+    /// Whether it is no person's account, or is becoming a bot's: a new account has an invitation, which the token `id` then replaces.
+    pub(crate) fn takes_token_from_admin(&self, id: TokenId, is_imported: bool) -> bool {
+        let is_invited = self.tokens.iter().any(|(known, it)| it.invites && *known != id);
+        !(self.has_person() || is_invited || is_imported && !self.came_as_bot)
+    }
+
+    /// The login with which a leader can act for it at the log time `now_ms`. That with the password would need the second factor.
+    pub(crate) fn leaders_login(&self, now_ms: u64) -> Option<Login> {
+        let token = self.tokens.keys().copied().find(|id| self.token(id, now_ms) == Some(false));
+        let needs_token = self.factor.is_some() || self.needs_factor;
+        let is_possible = !self.is_disabled && !self.has_moved && (token.is_some() || !needs_token);
+        is_possible.then_some(Login { checked: 0, token: token.filter(|_| needs_token) })
+    }
+
+    /// Its tokens that an operator or an admin has made.
+    pub(crate) fn given_tokens(&self) -> impl Iterator<Item = TokenId> {
+        let given =
+            self.known_tokens().filter(|(id, it)| WayIn::of_token(**id, it) == WayIn::AdminToken);
+        given.map(|(id, _)| *id)
     }
 
     /// Sets by the entry `seq` whether it must have a second factor.
@@ -195,7 +222,7 @@ impl Account {
     }
 
     /// Checks that the holder of `token` may link this account.
-    fn check_link(&self, token: TokenId, now_ms: u64) -> Result<(), Denial> {
+    pub(crate) fn check_link(&self, token: TokenId, now_ms: u64) -> Result<(), Denial> {
         let of_browser = token.lasting();
         match self.token(&token, now_ms) {
             Some(true) if self.factor.is_some() => Err(HAS_FACTOR),

@@ -10,7 +10,8 @@
 //! | second factor, recovery codes | the password and the present factor | a new factor, or an admin's reset | other devices are logged out | yes |
 //! | login of a browser | a login with the password, or a sign-on | a new password or factor, a logout, or expiry | the list of devices has it | no |
 //! | token of the owner | the password | a new password or factor, or a logout | the list of devices has it | yes |
-//! | token from an admin, webhook | an admin's recent login | revocation or expiry | `user list` has it | yes |
+//! | token of a bot, webhook | an admin's recent login | revocation or expiry | `user list` has it | yes |
+//! | token that is given to a person | an operator | a new password, a reset, linking a sign-on, or a logout | the list of devices has it | yes |
 //! | link that sets a password | an admin's recent login, or a confirmed address | its use, a new password, or expiry | its recipient | yes |
 //! | role `admin`, enabling, lifting a factor | an admin's recent login | the opposite change | the lists of people show it | yes |
 //! | code for a move between sites | the login of a browser | its use, that login, or 2 minutes | nobody | no |
