@@ -146,15 +146,7 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
         now_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
     };
     let mut meter = Meter { is_terminal: stderr().is_terminal(), shown: None };
-    let may_delete = |count| {
-        let loss = format!(
-            "This deletes messages that an earlier import has brought, and that this export lacks: {count}."
-        );
-        let notes = ["--dry-run names some of them, and --keep-deleted keeps them.".into()].into();
-        let plan = Plan { losses: vec![loss], notes, ..Plan::default() };
-        let accepted = plan.carry_out(Consent::given(args.yes), &servers, || Ok(Outcome::Done));
-        accepted.map(drop).map_err(|error| ImportError(error.to_string()))
-    };
+    let may_delete = |count| confirm_deletions(count, args.yes, &servers);
     let progress = &mut |stage, done, total| meter.show(stage, done, total);
     let imported = import::run(&mut *export, &mut link, &options, progress, &may_delete);
     meter.clear();
@@ -196,6 +188,16 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
     report.lack().map_or(Ok(Outcome::Done), |part| {
         Err(StartError::Other(format!("the import is incomplete: see {part:?} in the report")))
     })
+}
+
+fn confirm_deletions(count: usize, yes: bool, servers: &Servers) -> Result<(), ImportError> {
+    let loss = format!(
+        "This deletes messages that an earlier import has brought, and that this export lacks: {count}."
+    );
+    let notes = ["--dry-run names some of them, and --keep-deleted keeps them.".into()].into();
+    let plan = Plan { losses: vec![loss], notes, ..Plan::default() };
+    let accepted = plan.carry_out(Consent::given(yes), servers, || Ok(Outcome::Done));
+    accepted.map(drop).map_err(|error| ImportError(error.to_string()))
 }
 
 fn announce_invitations(args: &ImportArgs, waiting: &[(Name, String)]) {

@@ -74,6 +74,24 @@ pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Resu
     replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
+/// The same for a room that must exist.
+pub(super) fn find_known_room(
+    name: &mut Name,
+    typed: &str,
+    servers: &Servers,
+) -> Result<(), StartError> {
+    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
+    if let Some(found) = found
+        && !replace(name, typed, found)?
+        && name.as_str() != LOBBY
+    {
+        return Err(StartError::Other(format!(
+            "found no room {typed:?}; check the name, or make the room first"
+        )));
+    }
+    Ok(())
+}
+
 /// Replaces a title in `--room` by the id of its room. Only a guest makes a room by naming it.
 pub(super) fn find_first_room(
     client: &ChatClient,

@@ -177,7 +177,7 @@ fn find_names(
     match what {
         AccountCommand::Add {
             options: AddOptions { webhook: Some(room), typed_room, .. }, ..
-        } => names::find_room(room, typed_room, servers),
+        } => names::find_known_room(room, typed_room, servers),
         // A second `remove Bob` must not go on to another Bob.
         AccountCommand::Remove { .. } if new_user(typed).is_ok() => Ok(()),
         _ => what.account().map_or(Ok(()), |name| names::find_account(name, typed, servers)),

@@ -100,6 +100,7 @@ pub(crate) trait Sink {
 
 /// A person or a bot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts of an export")]
 pub(crate) struct Person {
     /// Slack's `U024BE7LH`, or Mattermost's user name.
     pub(crate) id: String,
@@ -197,6 +198,7 @@ pub(crate) enum RoomKind {
 
 /// A message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts of an export")]
 pub(crate) struct Post {
     /// The id of its room.
     pub(crate) room: String,

@@ -116,6 +116,7 @@ class Api(unittest.TestCase):
 
     def test_bodies_are_chunked_awaited_and_limited(self):
         (one, two, _), bot, data = self.servers, self.bot("bodies"), os.urandom(300_000)
+        bot.make(one, "bodies")
         kept, key = self.enterContext(closing(bot.connect(one))), {"Idempotency-Key": "log"}
         self.assertEqual(bot.ask(kept, "POST", "rooms/bodies/messages", iter([b"gr\xc3", b"\xbc\xc3\x9f ", b"x" * 100_000]))[0], 201)
         _, first = bot.ask(kept, "POST", "rooms/bodies/files?name=a%20b", iter([data[:7], data[7:]]), key)

@@ -26,6 +26,7 @@ class Bodies(unittest.TestCase):
         self.team = Hooked(self, *flags, hosts=["127.0.0.1"], has_key=has_key)
         [self.server] = self.team.servers.servers
         self.bot = Bot(self.team.servers, "ci", self.team.authority if has_key else None)
+        self.bot.make(self.server, "ci", "ops")
 
     def share(self, data):
         """The path of a new file."""

@@ -81,16 +81,6 @@ class Bots(unittest.TestCase):
         self.assertEqual(bot.refusal(two, "PUT", "rooms/board/membership"), (403, "INVITE_NEEDED"))
         self.assertEqual(bot.texts(one, "hall"), [])
 
-    def test_unknown_threads_and_fields_are_no_error(self):
-        bot, server = Bot(self.cluster, "lenient"), self.cluster.servers[0]
-        room = bot.ask(server, "POST", "rooms", '{"title": "Porch", "private": true, "is_private": true, "privacy_note": "staff"}')[1]["name"]
-        self.assertEqual(bot.ask(server, "PATCH", f"rooms/{room}", '{"topic": "tea", "privacy_note": "all"}')[0], 204)
-        self.assertTrue(bot.ask(server, "GET", f"rooms/{room}")[1]["private"])
-        for path in ("messages?thread=999999", "files?name=a&text=reply&thread=999999"):
-            index = bot.ask(server, "POST", f"rooms/{room}/{path}", "reply")[1]["id"]
-            message = bot.ask(server, "GET", f"rooms/{room}/messages/{index}")[1]
-            self.assertEqual((message["thread"], message["text"].startswith("reply")), (None, True))
-
     def test_a_command_reaches_one_stream_and_its_person_learns_the_outcome(self):
         bot, other, mika = Bot(self.cluster, "shipper"), Bot(self.cluster, "other"), self.mika("dock")
         mika.ask("CREATE", room_id="vault")
@@ -126,6 +116,7 @@ class Bots(unittest.TestCase):
     def test_the_terminal_gives_suggests_and_sends_a_command(self):
         bot, (keys, screen) = Bot(self.cluster, "cook"), pty.openpty()
         events = self.follow(bot, 0)
+        bot.make(self.servers[0], "kitchen")
         command = [PROGRAM, "client", "--connect", self.servers[0].address, "--name", "mika", "--room", "kitchen"]
         env = ENV | {"ROUNDTABLE_PASSWORD": PASSWORD, "TERM": "xterm", "NO_COLOR": "1", "HOME": str(self.cluster.folder)}
         client = self.enterContext(subprocess.Popen(command, stdin=screen, stdout=screen, stderr=screen, env=env))

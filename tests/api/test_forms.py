@@ -34,6 +34,7 @@ class Forms(unittest.TestCase):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
         self.server, self.bot = cluster.servers[0], Bot(cluster, "courier")
+        self.bot.make(self.server, "forms")
         webhook = urlsplit(cluster.operate("user", "add", "alerts", "--webhook", "forms").stdout.strip()).path
         for library, requests in RECORDED.items():
             with self.subTest(library):

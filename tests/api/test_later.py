@@ -30,6 +30,7 @@ class Later(unittest.TestCase):
         self.ann, self.bob = Bot(self.cluster, "ann"), Bot(self.cluster, "bob")
         self.cluster.operate("user", "role", "ann", "admin")
         self.ann.post(self.server, "lobby", "hello")
+        self.bob.ask(self.server, "PUT", "rooms/lobby/membership")
 
     def set(self, name, at=FAR, room=None):
         path = f"me/timers/{name}?at={at}" + (f"&room={room}" if room else "")

@@ -54,41 +54,41 @@ class Names(unittest.TestCase):
             with self.assertRaisesRegex(AssertionError, "NOT_ALLOWED|CHANGE_REFUSED") as refusal:
                 self.ask(self.other, kind, room, **content)
             self.assertNotIn("money", str(refusal.exception))
-        self.assertEqual(self.other.refusal(self.server, "POST", "rooms/pay-roll/messages", "hello"), (403, "NOT_ALLOWED"))
+        self.assertEqual(self.other.refusal(self.server, "POST", "rooms/pay-roll/messages", "hello"), (404, "NOT_FOUND"))
         self.assertEqual(self.ask(self.other, "RESOLVE", of="room", names=["Pay roll", "money"])["content"]["found"], [{"ids": []}] * 2)
         with socket.create_connection((self.server.ip, self.server.port), DEADLINE) as irc, irc.makefile() as lines:
             irc.sendall(b"NICK guest\r\nUSER guest 0 * :guest\r\nJOIN #pay-roll\r\n")
             self.assertRegex(next(line for line in lines if "#pay-roll" in line), r"^\S+ 4\d\d ")
         self.assertIn("posts into money", self.cluster.operate("user", "add", "alerts", "--webhook", "Pay roll").stderr)
-        self.other.post(self.server, "fresh", "a new name makes a room")
+        self.other.make(self.server, "fresh")
         self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["fresh", "money"])
         self.assertEqual(self.cluster.operate("audit", "Pay roll").stdout, self.cluster.operate("audit", "money").stdout)
 
-    def test_a_slip_in_a_title_makes_no_room_and_a_new_name_says_that_it_does(self):
+    def test_a_slip_in_a_title_makes_no_room_and_only_a_guest_makes_one_by_its_name(self):
         def pipe(room, name="mika"):
             command = [PROGRAM, "client", "--connect", self.server.address, "--name", name, "--room", room]
             login = {"ROUNDTABLE_PASSWORD": self.mika.token} if name == "mika" else {}
             done = subprocess.run(command, input="hello", env=ENV | login, check=False, capture_output=True, text=True)
-            return done.returncode, "found no room" in done.stderr
+            return done.returncode, "no room" in done.stderr
 
         self.make("hr", "Layoffs Q1", private=True)
         self.assertRaisesRegex(AssertionError, "found no room", self.cluster.operate, "user", "add", "hook", "--webhook", "Layofs Q1")
         self.assertEqual([pipe("Layofs Q1"), pipe("Layoffs Q1")], [(1, True), (0, False)])
         self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["hr"])
-        self.assertEqual([pipe("fresh"), pipe("fresh"), pipe("Team Room", "guest"), pipe("Team Room")], [(0, True), (0, False)] * 2)
-        self.assertEqual([pipe("ci.prod"), pipe("2027"), pipe("Release notes")], [(0, True)] * 3)
+        self.assertEqual([pipe("fresh"), pipe("Team Room", "guest"), pipe("Team Room")], [(1, True), (0, True), (0, False)])
+        self.assertEqual([pipe("ci.prod", "guest"), pipe("2027", "guest"), pipe("ci.prod")], [(0, True), (0, True), (0, False)])
         self.assertEqual(pipe("lobby"), (0, False))
-        self.assertIn("makes a public room", self.cluster.operate("user", "add", "hook", "--webhook", "ops").stderr)
         self.assertIn("No record names", self.cluster.operate("audit", "Layofs Q1").stderr)
 
     def test_a_former_title_is_free_and_programs_keep_their_room(self):
         old, new = self.make("Acme", "Büro intern"), self.make("Acme", "Acme")
         self.assertRaisesRegex(AssertionError, "CHANGE_REFUSED", self.ask, self.mika, "ROOM", old, title="")
         self.mika.post(self.server, new, "price 70")
-        for room in ["acme", "büro intern"]:
+        self.assertEqual(self.mika.refusal(self.server, "POST", "rooms/acme/messages", "price 55"), (400, "INVALID_NAME"))
+        for room in ["id:acme", "büro intern"]:
             command = [PROGRAM, "client", "--connect", self.server.address, "--name", "script", "--room", room]
             subprocess.run(command, input=b"price 40", env=ENV, check=True, capture_output=True)
-        self.assertEqual(self.mika.texts(self.server, "acme"), ["price 40"] * 2)
+        self.assertEqual(self.mika.texts(self.server, "id:acme"), ["price 40"] * 2)
         until("the index has all", lambda: len(self.found("price")) == 3)
         for query in ["in:acme", 'in:"BÜRO intern" price', "#büro-intern"]:
             self.assertEqual(self.found(query), ["price 40"] * 2, query)
@@ -128,6 +128,7 @@ class Names(unittest.TestCase):
         def post(room, **body):
             return self.mika.ask(self.server, "POST", f"rooms/{room}/messages", json.dumps(body), {"Content-Type": "application/json"})
 
+        self.mika.make(self.server, "plans")
         index = post("plans", text="@max power supply failed", mentions=["max"])[1]["id"]
         self.assertEqual([[item["index"] for item in self.ask(bot, "INBOX")["content"]["items"]] for bot in (meant, other)], [[index], []])
         for stale in (["max"], ["Max Power", 7], "max"):

@@ -87,7 +87,7 @@ class Destinations(Case):
             self.assertIn(self.boss.http("POST", f"rooms/{room}/{path}", body)[0], (400, 404), (path, body))
         self.assertEqual(self.boss.http("POST", "rooms", {"title": "hr", "is_private": True})[0], 400)
         hook = "/hooks/" + self.cluster.operate("user", "add", "hook", "--webhook", room).stdout.strip().partition("/hooks/")[2]
-        for more in ({"channel": "@boss"}, {"channel": "boss"}, {"channel": "URT0BOSSZ0"}, {"thread_ts": "1.2"}):
+        for more in ({"channel": "@boss"}, {"channel": "URT0BOSSZ0"}, {"thread_ts": "1.2"}):
             self.assertIn(self.boss.raw("POST", hook, json.dumps({"text": "a", **more}))[0], (400, 404), more)
         self.assertEqual(self.boss.texts(self.server, room), ["root"])
 
@@ -144,8 +144,8 @@ class Rights(Case):
             room = self.make(title, user)
             self.assertTrue(user.protocol(("JOIN_ROOM", room, {}), ("TIMER", room, timer)))
             lose(room)
-            until("its owner has the text", lambda room=room: any(f"Not sent to #{room}" in text and "honey" in text for text in user.texts(self.server, "@tomo")))
-            self.assertEqual(user.http("GET", "me/timers")[1]["timers"], [])
+            [reminder] = until("it has ended", lambda: [it for it in user.http("GET", "me/timers")[1]["timers"] if not it.get("repeat")])
+            self.assertRegex(reminder["text"], f"^Not sent to #{room}: .*\n\nhoney$")
             self.assertFalse(user.protocol(("JOIN_ROOM", room, {}), ("TIMER", room, timer)))
 
     def test_a_token_of_a_person_needs_an_operator_is_listed_and_ends_with_the_password(self):

@@ -76,5 +76,8 @@ class RepeatedImport(unittest.TestCase):
         scope = {"team_name": "crew", "channel_name": "board"}
         self.assertRegex(self.mattermost(0, scope=scope).stdout, "authors who have left.*: lena")
         self.assertNotIn("authors who have left", self.mattermost(0, "--source", "real", scope=scope, notify_props={}).stdout)
-        members = [self.cluster.operate("audit", name).stdout for name in ("lena", "lena-2")]
-        self.assertEqual(["board" in it for it in members], [False, True])
+        self.cluster.operate("user", "enable", "lena")
+        self.cluster.operate("user", "role", "lena", "member")
+        for name, room, may_read in (("lena", "board", False), ("lena-2", "board-2", True)):
+            self.reader.token = self.cluster.operate("user", "token", name).stdout.strip()
+            self.assertEqual(self.reader.http("GET", f"rooms/{room}/messages")[0] == 200, may_read, name)

@@ -78,6 +78,7 @@ class Rooms(unittest.TestCase):
         one, host, eve = self.servers[0], Bot(self.cluster, "host"), self.bot("eve", "restricted")
         with Client(one, "host", host.token, ["shared", "staff"]) as client:
             client.ask("INVITE", room_id="shared", content={"user": "eve"})
+        host.make(one, "staff")
         events, paths = eve.follow(one, "shared"), {}
         for room in ["staff", "shared"]:
             number = host.ask(one, "POST", f"rooms/{room}/files?name=a&text=rumour+@eve", b"plans")[1]["id"]

@@ -87,7 +87,9 @@ class FilesAndRooms(TeamCase):
             ("file_not_found", other.files_delete, {"file": pair[0]["id"]}),
             ("cant_delete_file", slack.files_delete, {"file": pair[0]["id"]}),
         )
-        self.assertEqual(slack.files_delete(file=report["id"])["warning"], "message_deleted")
+        commented = slack.files_upload_v2(channel=private, filename="c.txt", content="a", initial_comment="keep this")["file"]
+        self.assertEqual(error_of(slack.files_delete, file=commented["id"]), "cant_delete_file")
+        slack.files_delete(file=report["id"])
         self.assertEqual((error_of(slack.files_info, file=report["id"]), slack.conversations_history(channel=public)["messages"]), ("file_not_found", []))
 
     def test_a_webhook_and_the_http_api_read_the_same_ids(self):

@@ -184,7 +184,7 @@ class WebApi(TeamCase):
                 self.assertEqual(refused["warning"], "ignored_image_slack_file")
             self.assertNotIn("files", other.conversations_history(channel=channel)["messages"][0])
 
-    def test_an_update_of_attachments_keeps_the_rest_or_says_that_it_cannot(self):
+    def test_an_update_of_attachments_keeps_the_rest(self):
         bot = self.bot("reviser")
         slack = self.slack(bot)
         channel = slack.conversations_create(name="drafts")["channel"]["id"]
@@ -192,7 +192,7 @@ class WebApi(TeamCase):
         blocks = [{"type": "section", "text": {"type": "mrkdwn", "text": "@here"}, "accessory": button}]
         for first, warning, shown in [
             ({"text": "a", "blocks": blocks, "link_names": False}, None, "\\@here\n[Stop]\n> done"),
-            ({"text": "Deploy"}, "text_not_kept", "> done"),
+            ({"text": "Deploy"}, None, "Deploy\n> done"),
             ({}, None, "> done"),
         ]:
             ts = slack.chat_postMessage(channel=channel, attachments=[{"text": "running", "fallback": "f"}], **first)["ts"]
@@ -256,7 +256,9 @@ class WebApi(TeamCase):
         self.assertEqual(len(list(folder.glob("generated/api/default/[a-z]*.py"))), len(operations))
         sys.path.append(str(folder))
         generated, models, types = (importlib.import_module(f"generated{part}") for part in ["", ".models", ".types"])
-        client = self.enterContext(generated.AuthenticatedClient(f"https://{CHAT}/api/v1", token=self.bot("generated").token, verify_ssl=self.tls))
+        bot = self.bot("generated")
+        bot.make(self.servers[0], "builds")
+        client = self.enterContext(generated.AuthenticatedClient(f"https://{CHAT}/api/v1", token=bot.token, verify_ssl=self.tls))
 
         def call(operation, *path, **arguments):
             answer = importlib.import_module(f"generated.api.default.{operation}").sync_detailed(*path, client=client, **arguments)

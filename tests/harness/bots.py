@@ -50,8 +50,19 @@ class Bot:
         assert status >= 400 and error["reason"] and error["remedy"], (status, error)
         return status, error["code"]
 
+    def make(self, to, *rooms):
+        """Makes each of these public rooms that does not exist, and leaves it."""
+        for room in rooms:
+            if self.ask(to, "GET", f"rooms/{room}")[0] == 404 and self.ask(to, "POST", "rooms", json.dumps({"title": room}))[0] == 201:
+                self.ask(to, "DELETE", f"rooms/{room}/membership")
+
     def post(self, to, room, text, key=None):
-        status, answer = self.ask(to, "POST", f"rooms/{room}/messages", text.encode(), key and {"Idempotency-Key": key})
+        """Makes the room first if the servers say that there is none."""
+        request = ("POST", f"rooms/{room}/messages", text.encode(), key and {"Idempotency-Key": key})
+        status, answer = self.ask(to, *request)
+        if status == 404 and "can see no room" in answer["reason"]:
+            self.make(to, room)
+            status, answer = self.ask(to, *request)
         assert status == 201, answer
         return answer["id"]
 

@@ -39,7 +39,7 @@ class Setup(MachineCase):
         for _ in range(2):
             self.assertIn("3 servers vote", third.set_up("join", good).stdout)
         until("nothing needs attention", lambda: third.operate("explain", "--check", code=None).returncode == 0)
-        self.assertTrue(third.operate("user", "add", "ci", "--webhook", "ops").stdout.startswith("https://chat.test:8443/hooks/"))
+        self.assertTrue(third.operate("user", "add", "ci", "--webhook", "lobby").stdout.startswith("https://chat.test:8443/hooks/"))
         for act in ("give the key to the server n3", "added the server n3"):
             self.assertEqual(second.operate("audit").stdout.count(act), 1)
 

@@ -175,26 +175,7 @@ impl Directory {
                 .insert(teams.iter().map(|team| text(&team["name"]).into()).collect());
         }
         sink.person(person);
-        let is_admin = has_role(user, "system_admin");
-        let manages = teams.iter().any(|it| has_role(it, "team_admin"))
-            || text(&user["roles"])
-                .split(' ')
-                .any(|it| it.ends_with("_manager") || it.ends_with("_admin"));
-        let signs_on = !["", "email"].contains(&text(&user["auth_service"]));
-        for (what, has_it) in [
-            (ADMINS, is_admin),
-            (
-                "authors who have left the exported channels, and are disabled until `roundtable user enable NAME`",
-                has_left,
-            ),
-            ("admins of a team and other managers, who are members", manages && !is_admin),
-            ("links to an identity provider, which an invitation makes again", signs_on),
-            (FACTORS, user["mfa_active"] == true),
-        ] {
-            if has_it {
-                sink.lost_right(what, &id);
-            }
-        }
+        report_rights(user, &id, has_left, sink);
     }
 
     /// Passes on the channels.
@@ -226,6 +207,30 @@ impl Directory {
             room.members = self.members.remove(&room.id).unwrap_or_default();
             room.moderators = self.admins.remove(&room.id).unwrap_or_default();
             sink.room(room);
+        }
+    }
+}
+
+/// Notes what the `user` with this `id` does not keep. One who `has_left` is only an author.
+fn report_rights(user: &Value, id: &str, has_left: bool, sink: &mut dyn Sink) {
+    let is_admin = has_role(user, "system_admin");
+    let manages = list(&user["teams"]).iter().any(|it| has_role(it, "team_admin"))
+        || text(&user["roles"])
+            .split(' ')
+            .any(|it| it.ends_with("_manager") || it.ends_with("_admin"));
+    let signs_on = !["", "email"].contains(&text(&user["auth_service"]));
+    for (what, has_it) in [
+        (ADMINS, is_admin),
+        (
+            "authors who have left the exported channels, and are disabled until `roundtable user enable NAME`",
+            has_left,
+        ),
+        ("admins of a team and other managers, who are members", manages && !is_admin),
+        ("links to an identity provider, which an invitation makes again", signs_on),
+        (FACTORS, user["mfa_active"] == true),
+    ] {
+        if has_it {
+            sink.lost_right(what, id);
         }
     }
 }

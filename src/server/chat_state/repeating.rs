@@ -14,7 +14,7 @@ use super::{Effect, Now, Overview, ReplicatedStorage, Rights};
 use crate::domain::content::repeat::Repeat;
 use crate::domain::content::timer::{Timer, TimerRequest};
 use crate::domain::ids::partners;
-use crate::domain::timestamp::{AHEAD_MS_MAX, JUMP_MS};
+use crate::domain::timestamp::JUMP_MS;
 use crate::domain::{Kind, Message};
 
 /// The times of `repeat` after `after_ms`. An unknown zone has none. Applying an entry must not ask this.
@@ -67,10 +67,9 @@ impl Rights<'_> {
 }
 
 impl Overview<'_> {
-    /// The reminder that takes the place of `timer`, whose `user` has left its room.
+    /// The reminder that takes the place of `timer`, whose `user` has left its room. It has the same time.
     pub(crate) fn last_reminder(self, user: &str, timer: &Timer) -> Timer {
-        let at = self.0.now.ms.saturating_sub(AHEAD_MS_MAX);
-        let mut reminder = Timer { at, link_preview: None, ..timer.clone() };
+        let mut reminder = Timer { link_preview: None, ..timer.clone() };
         reminder.give_back(
             &self.0.rights().place_for(user, &timer.room_id),
             "you are no member of this room any more",

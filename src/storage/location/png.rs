@@ -26,7 +26,7 @@ pub(super) fn clean(media: &mut Media) -> io::Result<()> {
             if chunk != before {
                 chunk.extend(crc32fast::hash(&chunk).to_be_bytes());
                 media.edit_at(at + 4, chunk.len() as u64, |it| {
-                    it.copy_from_slice(&chunk[..it.len()])
+                    it.copy_from_slice(&chunk[..it.len()]);
                 })?;
             }
         }
@@ -78,7 +78,7 @@ fn clean_chunk(media: &mut Media, chunk: &mut [u8]) -> io::Result<bool> {
     Ok(space.map(|space| space.copy_from_slice(&packed)).is_some())
 }
 
-/// ImageMagick and GIMP write a block as its name, its length, and hexadecimal digits.
+/// GIMP and other editors write a block as its name, its length, and hexadecimal digits.
 fn clean_profile(text: &mut [u8]) -> io::Result<()> {
     let mut lines = text.split_mut(|byte| *byte == b'\n').filter(|line| !line.is_empty());
     lines.nth(1);

@@ -80,7 +80,7 @@ fn jpeg(is_there: bool) -> Vec<u8> {
     .concat()
 }
 
-/// As Android, iOS and FFmpeg write the place. HEIC has its Exif in the same container.
+/// As Android, iOS and `ffmpeg` write the place. HEIC has its Exif in the same container.
 fn video(is_there: bool) -> Vec<u8> {
     let ffmpeg = b"\0\0\0\0\x55\xc4\0\0\0\x0d\x67\xae\0\x34\x85\x1e\0\0\0\0earth\0\0";
     [

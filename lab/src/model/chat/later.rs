@@ -38,6 +38,20 @@ impl Chat {
         })
     }
 
+    /// Only a member repeats a message in a room.
+    pub(super) fn may_repeat(&self, Timer { by, place, .. }: &Timer) -> bool {
+        partners(place).is_some() || self.member(by, place).is_some()
+    }
+
+    /// A repeating message becomes a reminder when its owner is no member of its room any more.
+    pub(super) fn end_repeats_of_outsiders(&mut self) {
+        let mut timers = self.timers.clone();
+        for it in timers.values_mut().filter(|it| it.repeats && !self.may_repeat(it)) {
+            (it.place, it.repeats) = (conversation(&it.by, &it.by), false);
+        }
+        self.timers = timers;
+    }
+
     pub(super) fn change_timers_and_team(&mut self, who: &str, deed: &Deed) {
         match deed {
             Deed::SetTimer(place, number) => {

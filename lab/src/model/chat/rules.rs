@@ -96,6 +96,7 @@ impl Chat {
             | Deed::SetTimedStatus(..)
             | Deed::SetLanguage(_)
             | Deed::SetQuietWeek(_) => verdict(self.role(who).is_some(), true),
+            Deed::RepeatTimer(it) if !self.may_repeat(&self.timers[it]) => Refused,
             Deed::CancelTimer(it) | Deed::RepeatTimer(it) | Deed::FireTimer(it, _) => {
                 verdict(self.role(who).is_some() && self.timers[it].by == who, true)
             }
@@ -185,6 +186,7 @@ impl Chat {
                 .filter(|it| place.is_empty() || *it.0 == place)
                 .for_each(|it| self.keep_moderator(it.0));
         }
+        self.end_repeats_of_outsiders();
         self.weaken_marks();
     }
 

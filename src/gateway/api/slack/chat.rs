@@ -10,6 +10,7 @@ use crate::domain::content::bots::{Invocation, Moment, Trigger};
 use crate::domain::content::controls::{Revision, with_panel};
 use crate::domain::content::{React, Update};
 use crate::domain::emoji::as_reaction;
+use crate::domain::ids::partners;
 use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
@@ -68,9 +69,16 @@ impl Method<'_, '_> {
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
         let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
-        self.bot
-            .post(room, &said, None)
-            .map_err(Failure::naming("UNKNOWN_USER", "channel_not_found"))
+        self.bot.post(room, &said, None).map_err(|error| {
+            // As at Slack, a private room is unknown to an outsider.
+            let is_hidden = error.code() == "NOT_ALLOWED"
+                && partners(room).is_none()
+                && self.bot.must_exist(room).is_err();
+            Failure::naming(
+                if is_hidden { "NOT_ALLOWED" } else { "UNKNOWN_USER" },
+                "channel_not_found",
+            )(error)
+        })
     }
 
     /// Warns if a reply that cannot stand in a thread has `thread_ts`.

@@ -3,7 +3,7 @@
 //! | after | it ends |
 //! |---|---|
 //! | a ban from a private room | the membership, and with it every way of reading the room |
-//! | leaving a room, or a removal | the repeating messages for that room. Their owner gets each text as a reminder |
+//! | leaving a room, or a removal | the repeating messages for that room. Each becomes a reminder for its next time |
 //! | a new password | the tokens that an operator has made for the person |
 //!
 //! Each is an ordinary entry, so servers of an earlier version agree with it. A new leader looks at all rooms and timers once.
@@ -41,7 +41,7 @@ impl Lapses {
         self.users.extend(touched.users.iter().cloned());
         match entry.change() {
             Change::Mode(_) | Change::Invite(_) | Change::Room(_) => {
-                _ = self.rooms.insert(entry.room_id.clone())
+                self.rooms.insert(entry.room_id.clone());
             }
             // Both may leave a room. A login lets the leader act for an account with a second factor.
             Change::Follow(_) | Change::Register(..)
@@ -51,7 +51,7 @@ impl Lapses {
             }
             // It may have been made at another site.
             Change::Site(_) => {
-                self.users.extend(storage.marks.due_accounts(storage.log_time_ms()).cloned())
+                self.users.extend(storage.marks.due_accounts(storage.log_time_ms()).cloned());
             }
             _ => {}
         }

@@ -163,8 +163,9 @@ impl Files for FileService<'_> {
         }
         let differs = || (409, "Other bytes were uploaded under this path before.".to_string());
         let location = if session == IMPORTER { Location::Keep } else { location };
-        let hash = self.folder.write_upload(file, (size, hash), location, body).map_err(
-            |error| match error.kind() {
+        let hash =
+            self.folder.write_upload(file, (size, hash), location, body).map_err(|error| {
+                match error.kind() {
                 ErrorKind::Unsupported => (
                     400,
                     sentence!(
@@ -175,8 +176,8 @@ impl Files for FileService<'_> {
                 ErrorKind::StorageFull | ErrorKind::QuotaExceeded => full(),
                 ErrorKind::InvalidData => differs(),
                 _ => unstored(error),
-            },
-        )?;
+            }
+            })?;
         self.cache.filter(|it| it.is_own()).map_or(Ok(()), |it| it.put((file, hash))).map_err(
             |error| {
                 if known.is_some_and(|(_, first)| first.is_none()) {
