@@ -40,8 +40,8 @@ use crate::domain::ids::Name;
 /// The most people and rooms of a request. For each of them, a server checks the rights of all its clients.
 const DIRECTORY_ITEMS: usize = 16;
 
-/// The ids of people in these formats are their user names, which another chat gives to other people.
-const OTHER_CHAT: &str = "this export has user names of an earlier import, but none of its messages, so these may be other people. \
+/// The ids in these formats are names, which another chat gives to other people and rooms.
+const OTHER_CHAT: &str = "this export has names of an earlier import, but none of its messages, so these may be other people and rooms. \
     If it comes from another chat, add --source NAME. If it comes from the same chat, add --same-chat";
 
 /// What the operator has chosen.
@@ -99,7 +99,8 @@ pub(crate) fn run(
     let sorted = &spool.sort().map_err(spool_fault)?;
     let mut revisions = Revisions::find(&mut plan, sorted, link)?;
     let has_earlier_posts = plan.unmet.values().any(|count| *count > 0);
-    if plan.report.known.people > 0
+    let known = plan.report.known;
+    if known.people + known.rooms > 0
         && has_earlier_posts
         && !(revisions.is_continuation || options.is_same_chat)
     {

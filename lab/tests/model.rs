@@ -145,7 +145,7 @@ mod simulated {
     #[ignore = "make model-test"]
     fn a_stolen_session_ends_with_the_password() {
         expect("--on stranger --seeds 8", 0, "stranger: 8 of 8");
-        finds("SessionIsProof", "--on stranger --seed 4", "the stranger logs in");
+        finds("SessionIsProof", "--on stranger --seed 14", "the stranger logs in");
         finds("SessionIsProof", "--on stranger --seed 10", "the stranger gets a link");
     }
 

@@ -104,9 +104,15 @@ pub(super) fn find_first_room(
     }
     let reply = |question: Message| client.exchange(question, ANSWER_LIMIT).ok().flatten();
     let question = (client.design() != "ring").then(|| Resolve::one(Sought::Room, typed, prefer));
-    let found = question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
+    let found: Option<Resolved> =
+        question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
     let given = args.room.clone();
-    // Without an answer the name stays, and the servers refuse one that is a title.
+    if found.is_none() && client.has_password() && client.design() != "ring" {
+        return Err(StartError::Other(format!(
+            "no server says which room {typed:?} is; try again"
+        )));
+    }
+    // Without an answer a guest's name for the room stays, and the servers refuse one that is a title.
     if let Some(found) = found
         && !replace(&mut args.room, typed, found)?
         && args.room.as_str() != LOBBY

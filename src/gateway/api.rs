@@ -83,9 +83,6 @@ pub(crate) trait Server {
     /// Whether a room has this id, and no other room has it as its title.
     fn is_plain_room(&self, room: &str) -> bool;
 
-    /// Whether `name` means a person, or any room but `own`, whoever may know of it.
-    fn is_name_of_other(&self, name: &str, own: &str) -> bool;
-
     /// A secret value that is the same for all JWTs of the account `name`.
     fn salt_of(&self, name: &str) -> Option<TokenId>;
 

@@ -8,7 +8,7 @@
 //!    └─ a word that begins so. After those hits come the messages with a similar word
 //! ```
 //!
-//! Every text within the limits is a query. No character of it reaches SQLite, except in [folded words](super::words) and valid names.
+//! Every other text within the limits is a query. No character of it reaches SQLite, except in [folded words](super::words) and valid names.
 
 use jiff::civil::Date;
 use jiff::tz::{Offset, TimeZone};
@@ -397,9 +397,13 @@ fn words_of_name(terms: &[String], ids_of: Resolver) -> usize {
     (2..=terms.len().min(NAME_WORDS_MAX)).rev().find(is_name).unwrap_or(1)
 }
 
-/// Whether `term` is `in:` with a room that the user does not know. Any user name is valid after `from:`, because guests have messages, too.
+/// Whether `term` is `in:` or `#` with a room that the user does not know. After a bare `#`, the name is then a word.
+/// Any user name is valid after `from:`, because guests have messages, too.
 fn names_no_room(term: &str, ids_of: Resolver) -> bool {
-    let name = term.strip_prefix("in:").map(|name| name.trim_start_matches('#'));
+    let name = term
+        .strip_prefix("in:")
+        .or_else(|| term.strip_prefix('#'))
+        .map(|name| name.trim_start_matches('#'));
     name.is_some_and(|name| {
         !name.is_empty() && !name.starts_with('@') && ids_of(Sought::Room, name).is_empty()
     })

@@ -46,14 +46,21 @@ pub(crate) fn remove(file: &mut (impl Read + Write + Seek)) -> io::Result<bool> 
     Ok(media.is_changed)
 }
 
-/// Whether a file that begins with `first` is JPEG, GIF, WebP, TIFF with most raw formats, Matroska, or of the family of MP4 with HEIC,
+/// Whether a file that begins with `first` is JPEG, GIF, WebP, TIFF with most raw formats, Matroska, AVI, FLV, or of the family of MP4 with HEIC,
 /// AVIF and JPEG XL.
 fn is_of_camera(first: &[u8]) -> bool {
-    let starts: [&[u8]; 6] =
-        [b"\xff\xd8\xff", b"GIF8", b"II*\0", b"MM\0*", b"FUJIFILM", b"\x1a\x45\xdf\xa3"];
+    let starts: [&[u8]; 7] = [
+        b"FLV\x01",
+        b"\xff\xd8\xff",
+        b"GIF8",
+        b"II*\0",
+        b"MM\0*",
+        b"FUJIFILM",
+        b"\x1a\x45\xdf\xa3",
+    ];
     let boxes: [&[u8]; 5] = [b"ftyp", b"JXL ", b"moov", b"mdat", b"wide"];
     starts.iter().any(|start| first.starts_with(start))
-        || first.starts_with(b"RIFF") && first.ends_with(b"WEBP")
+        || first.starts_with(b"RIFF") && (first.ends_with(b"WEBP") || first.ends_with(b"AVI "))
         || first.first() == Some(&0) && first.get(4..8).is_some_and(|kind| boxes.contains(&kind))
 }
 

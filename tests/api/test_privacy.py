@@ -53,8 +53,8 @@ class Destinations(Case):
         self.make("board", private=True)
         rooms = [room["name"] for room in self.boss.http("GET", "rooms")[1]["rooms"]]
         meant = {"office": "acme", "salarys": None, "acme": "acme", "launch": new_launch, "closed": None, "board": None}
-        # An operator may open any room to a webhook. Many tools must send some channel, so one that fits no room means the webhook's own.
-        exceptions = {("the room of a webhook", "board"): "board", ("the channel of a webhook", "salarys"): "alarms"}
+        # An operator may open any room to a webhook.
+        exceptions = {("the room of a webhook", "board"): "board"}
 
         def places(text):
             return [room for room in rooms if text in self.boss.texts(self.server, f"id:{room}")]
@@ -70,8 +70,8 @@ class Destinations(Case):
                     else:
                         self.assertEqual(places(text), [])
         self.assertEqual([room["name"] for room in self.boss.http("GET", "rooms")[1]["rooms"]], rooms)
-        # These two need a connection that has joined the room.
-        self.assertLessEqual(set(WRITING) - accepted, {"CHAT", "PRIVMSG"})
+        # The first two need a connection that has joined the room.
+        self.assertLessEqual(set(WRITING) - accepted, {"CHAT", "PRIVMSG", "the channel of a webhook"})
         self.assertEqual([writer.http("POST", f"rooms/id:{room}/messages", "hi")[1]["room"] for room in ("launch", new_launch)], ["launch", new_launch])
 
     def test_what_cannot_be_honoured_is_refused(self):

@@ -34,13 +34,13 @@ class RepeatedImport(unittest.TestCase):
         entries = {"users.json": people, "channels.json": [{"id": "C1", "name": "ops", "members": ["U1"]}], "ops/2020-09-13.json": messages}
         return self.take("slack", entries, *flags)
 
-    def mattermost(self, second, *flags, scope=None, **membership):
+    def mattermost(self, second, *flags, scope=None, user="lena", **membership):
         teams = [{"name": "crew", "channels": [{"name": "board", "roles": "channel_user", **membership}]}]
         lines = [
             {"type": "version", "version": 1, "info": {"additional": scope}},
             {"type": "channel", "channel": {"team": "crew", "name": "board", "type": "P"}},
-            {"type": "user", "user": {"username": "lena", "teams": teams}},
-            {"type": "post", "post": {"team": "crew", "channel": "board", "user": "lena", "message": "hi", "create_at": (THEN + second) * 1000}},
+            {"type": "user", "user": {"username": user, "teams": teams}},
+            {"type": "post", "post": {"team": "crew", "channel": "board", "user": user, "message": "hi", "create_at": (THEN + second) * 1000}},
         ]
         return self.take("mattermost", {"import.jsonl": "\n".join(map(json.dumps, lines))}, *flags)
 
@@ -69,6 +69,7 @@ class RepeatedImport(unittest.TestCase):
     def test_an_export_without_a_common_message_is_not_merged_by_names(self):
         self.assertEqual([self.mattermost(0).returncode for _ in range(2)], [0, 0])
         self.assertIn("may be other people", self.mattermost(1).stderr)
+        self.assertIn("may be other people and rooms", self.mattermost(1, user="jo").stderr)
         self.assertIn("people 0", self.mattermost(1, "--same-chat").stdout)
         self.assertIn("lena is lena-2", self.mattermost(2, "--source", "other").stdout)
 

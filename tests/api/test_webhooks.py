@@ -20,9 +20,9 @@ class Addresses(unittest.TestCase):
         self.assertRaisesRegex(AssertionError, "choose another name", team.add, "anna", "ops")
 
         anna.ask("ACCOUNT", content={"kind": "access", "room": "ops", "change": "private"})
-        for channel in ("#lobby", "anna", "@anna"):
+        for channel in ("#lobby", "anna", "@anna", "#opz"):
             self.assertEqual(team.post(path, json.dumps({"text": "astray", "channel": channel})), (404, "channel_not_found"))
-        for number, channel in enumerate(["#ops", "alerts", ""]):
+        for number, channel in enumerate(["#ops", "CRT0OPSZ0", ""]):
             self.assertEqual(team.post(path, json.dumps({"text": f"*{number}*", "channel": channel}), number), (200, "ok"))
         self.assertEqual(team.post(path, "payload=%7B%22text%22%3A%22a+form%22%7D"), (200, "ok"))
         parts = '--b\r\nContent-Disposition: form-data; name="payload"\r\n\r\n{"text":"a part"}\r\n--b--\r\n'

@@ -89,6 +89,7 @@ class FilesAndRooms(TeamCase):
         )
         commented = slack.files_upload_v2(channel=private, filename="c.txt", content="a", initial_comment="keep this")["file"]
         self.assertEqual(error_of(slack.files_delete, file=commented["id"]), "cant_delete_file")
+        slack.files_delete(file=slack.files_upload_v2(channel=private, filename="d.txt", content="a", title="A title")["file"]["id"])
         slack.files_delete(file=report["id"])
         self.assertEqual((error_of(slack.files_info, file=report["id"]), slack.conversations_history(channel=public)["messages"]), ("file_not_found", []))
 

@@ -53,7 +53,7 @@ class Bot:
     def make(self, to, *rooms):
         """Makes each of these public rooms that does not exist, and leaves it."""
         for room in rooms:
-            if self.ask(to, "GET", f"rooms/{room}")[0] == 404 and self.ask(to, "POST", "rooms", json.dumps({"title": room}))[0] == 201:
+            if room != "lobby" and "@" not in room and self.ask(to, "GET", f"rooms/{room}")[0] == 404 and self.ask(to, "POST", "rooms", json.dumps({"title": room}))[0] == 201:
                 self.ask(to, "DELETE", f"rooms/{room}/membership")
 
     def post(self, to, room, text, key=None):

@@ -26,6 +26,8 @@ class Writer(threading.Thread):
 
     def post(self, room, text):
         try:
+            if not self.stored[room]:
+                self.bot.make(self.places[0], room)
             if self.bot.ask(self.places[0], "POST", f"rooms/{room}/messages", text.encode(), {"Idempotency-Key": text})[0] == 201:
                 return True
         except (OSError, http.client.HTTPException):

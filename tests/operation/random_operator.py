@@ -114,6 +114,7 @@ class Operator:
 
     def post(self, bot, site, room, text):
         def is_stored():
+            bot.make(site.machines[0], room)
             return bot.ask(site.machines[0], "POST", f"rooms/{room}/messages", text.encode(), {"Idempotency-Key": text[:20]})[0] == 201
 
         until(f"{room} takes a message", is_stored)

@@ -64,6 +64,6 @@ class Admins(Case):
     def webhook(self, page):
         page.click("button[name=webhooks]")
         page.type("[name=sender]", "alerts")
-        page.type("form[name=webhook] [name=room]", "ops" + ENTER)
+        page.type("form[name=webhook] [name=room]", "lobby" + ENTER)
         find = "return [...document.querySelectorAll('input')].find((one) => one.value.includes('/hooks/'))?.value"
         return page.until("there is an address", lambda: page.js(find))

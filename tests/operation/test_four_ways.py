@@ -78,6 +78,7 @@ class FourWays(Case):
         server = Server("n1", "127.0.0.1", self.folder())
         server.flags, variables = way(server.folder, values or {})
         server.flags += ["--design", "raft"]
+        server.takes_guests = False
         server.start(ENV | variables)
         stack.callback(server.kill)
         server.operate = lambda *words, code=0: run(*words, "--connect", server.address, code=code)

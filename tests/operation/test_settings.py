@@ -44,7 +44,7 @@ class Settings(MachineCase):
         self.assertRegex(change(second, "FILE_BYTES_MAX", "1 KiB"), r"(?s)file-bytes-max +1KiB +chat.*is left out")
         third.restart(file_bytes_max="1MiB", retain_room="tea=1s")
         until("it has the change", lambda: shown(first, "file-bytes-max") == [("1KiB", "chat")])
-        self.assertEqual([bot.ask(it, "POST", "rooms/files/files?name=a", bytes(2000))[0] for it in machines], [413] * 3)
+        self.assertEqual([bot.ask(it, "POST", "rooms/lobby/files?name=a", bytes(2000))[0] for it in machines], [413] * 3)
         self.assertIn("overrides 1MiB on n3", first.operate("settings").stdout)
         self.assertIn("--retain-room: tea=1s on n3; the default on n1 and n2", first.operate("explain", "--check", code=1).stdout)
         self.assertNotIn("tea=", run("status", "--format", "json", "--connect", third.address).stdout)

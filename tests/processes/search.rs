@@ -79,7 +79,12 @@ fn a_user_finds_only_what_the_user_may_read_now() {
     let in_lobby = format!("Tée in {ROOM}");
     let found = page(&mut eve, "te", None);
     assert_eq!((texts(&found), found.marks), (vec![in_lobby.clone()], vec![vec![(0, 3)]]));
-    for query in ["in:team", "#secret", "in:@alice", "in:alice+bob", "two", "", "\" * - from:"] {
+    for query in ["in:team", "in:nowhere", "in:alice+bob"] {
+        ask(&mut eve, query, None);
+        let answer = eve.wait_for("the answer", |msg| msg.message_id == "s");
+        assert!(format!("{answer:?}").contains("no room or person has the name"), "{query}");
+    }
+    for query in ["#secret", "in:@alice", "two", "", "\" * - from:"] {
         assert_eq!(page(&mut eve, query, None), SearchPage::default(), "{query}");
     }
     assert_eq!(find(&mut alice, "te").len(), 7);

@@ -178,8 +178,8 @@ class Features(SiteCase):
         self.oslo.close()
         self.assertEqual(bot.ask(here, "POST", "rooms/lobby/messages", b"plain")[0], 202)
         self.assertEqual(bot.ask(here, "POST", "rooms/lobby/files?name=log.txt", b"bytes")[0], 202)
-        for room in ["lobby", "lobby", "new-room"]:
-            self.assertEqual(bot.ask(here, "POST", f"rooms/{room}/messages", b"keyed", {"Idempotency-Key": room})[0], 503)
+        for room, status in [("lobby", 503), ("lobby", 503), ("new-room", 404)]:
+            self.assertEqual(bot.ask(here, "POST", f"rooms/{room}/messages", b"keyed", {"Idempotency-Key": room})[0], status)
         self.oslo.servers[0].start()
         until("all have come", lambda: len(texts(bob)) == 4)
         bot.post(here, "lobby", "keyed", key="lobby")

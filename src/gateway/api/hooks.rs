@@ -74,7 +74,7 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     let (mut bot, body) = call.bot_and_body(token)?;
     let most = bot.client.facts().frame_bytes_max;
     let Payload { text, channel, .. } = payload_with_names(&bot, body, content_type)?;
-    if is_other_destination(&mut bot, &channel, &room)? {
+    if !is_own_room(&bot, &channel, &room) {
         let reason = "a webhook posts only into its own room; remove the field channel, or make a webhook there";
         return Err(ApiError::new("WRONG_CHANNEL", reason));
     }
@@ -90,24 +90,14 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     Ok(bot.missed_by(&text, &room))
 }
 
-/// Whether `channel` names a person, or another room than the webhook's `own`. Many tools must send some name, so one that fits nothing passes.
-fn is_other_destination(bot: &mut Bot, channel: &str, own: &str) -> Result<bool, ApiError> {
+/// Whether `channel` is empty, or names the webhook's `own` room.
+fn is_own_room(bot: &Bot, channel: &str, own: &str) -> bool {
     let (server, name) = (bot.client.server, channel.trim_start_matches('#'));
     let key = key_of(name);
-    if key.is_empty()
-        || key == key_of(&server.title_of(own).0)
-        || key == own && server.is_plain_room(own)
-    {
-        return Ok(false);
-    }
-    if name.starts_with('@') {
-        return Ok(true);
-    }
-    if let Some(room) = slack_ids::destination_of(server, name, &bot.name) {
-        return Ok(room != own);
-    }
-    bot.catch_up()?;
-    Ok(server.is_name_of_other(name, own))
+    name.is_empty()
+        || !key.is_empty() && key == key_of(&server.title_of(own).0) && !name.starts_with('@')
+        || name.eq_ignore_ascii_case(own) && server.is_plain_room(own)
+        || slack_ids::destination_of(server, name, &bot.name).is_some_and(|room| room == own)
 }
 
 /// What a body asks for.

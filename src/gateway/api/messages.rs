@@ -133,8 +133,7 @@ impl Bot<'_, '_> {
     }
 
     /// Sends a CHAT with `content` to a room that exists, and returns its index when it is acknowledged.
-    fn say(&mut self, room: &str, content: &str, key: Option<KeyedId>) -> Result<Index, ApiError> {
-        let id = key.map_or_else(new_id, |key| key.with(&new_id()));
+    fn say(&mut self, room: &str, content: &str, id: &str) -> Result<Index, ApiError> {
         let chat = Message::of(Kind::Chat, &*self.name).with_id(id).in_room(room);
         let ack = self.ask(Message { content: content.into(), ..chat })?;
         ack.seq
@@ -159,10 +158,20 @@ impl Bot<'_, '_> {
         content: &str,
         key: Option<KeyedId>,
     ) -> Result<Index, ApiError> {
-        match self.say(room, content, key) {
+        self.post_with(room, content, || key.map_or_else(new_id, |key| key.with(&new_id())))
+    }
+
+    /// The same with a message id from `new_id`.
+    pub(super) fn post_with(
+        &mut self,
+        room: &str,
+        content: &str,
+        new_id: impl Fn() -> String,
+    ) -> Result<Index, ApiError> {
+        match self.say(room, content, &new_id()) {
             Err(error) if error.code() == "NOT_FOUND" && partners(room).is_none() => {
                 self.must_exist(room)?;
-                self.inside(room, |bot| bot.say(room, content, key))
+                self.inside(room, |bot| bot.say(room, content, &new_id()))
             }
             index => index,
         }

@@ -14,6 +14,7 @@ pub(crate) use super::fields::PICTURE_IGNORED;
 use super::fields::{Omissions, word_of};
 use super::{Imported, SlackId, kind, label_element, list, string, webhook};
 use crate::domain::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
+use crate::domain::{ChatText, Message};
 
 /// Precedes the label of a control during the conversion. Unicode reserves this code point for the internal use of programs.
 const MARK: char = '\u{fdd2}';
@@ -43,9 +44,20 @@ enum Controls {
     Marked,
 }
 
+/// In the id of a message, precedes the number of lines that its sender has written. Attachments or the titles of files follow those.
+/// A stored message has no field for that number, and its id stays through an edit.
+const OWN_LINES: &str = "-own-";
+
+/// The number of lines that the sender of `msg` has written as text at first, if that is not all of them.
+pub(crate) fn own_lines_of(msg: &Message) -> Option<usize> {
+    msg.message_id.rsplit_once(OWN_LINES)?.1.parse().ok()
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct BotMessage {
     pub(crate) text: String,
+    /// How many lines precede its attachments. `None` without any.
+    pub(crate) own_lines: Option<usize>,
     pub(crate) panel: Option<Box<Panel>>,
     /// A word such as `unsupported_datepicker` for each kind of thing that is lost.
     pub(crate) warnings: BTreeSet<String>,
@@ -72,13 +84,33 @@ impl BotMessage {
         Self { warnings: warnings.into_iter().take(WARNINGS_MAX).collect(), pictures, ..message }
     }
 
-    /// Puts the text of the `stored` message, without its attachments, before this message, which has only attachments.
-    pub(crate) fn keep_text_of(&mut self, stored: &str) {
-        let mut kept: Vec<&str> = stored.lines().collect();
-        while kept.pop_if(|line| line.is_empty() || is_attached(line)).is_some() {}
-        // The pretext of an attachment is no quote, and is usually sent again.
-        let pretext: Vec<&str> = self.text.lines().take_while(|line| !is_quote(line)).collect();
-        let kept = kept.strip_suffix(&pretext[..]).unwrap_or(&kept);
+    /// What ends the id of a new message with this text.
+    pub(crate) fn end_of_id(&self) -> String {
+        self.own_lines.map_or_default(|count| format!("{OWN_LINES}{count}"))
+    }
+
+    /// The text for an edit. The id cannot say where its own text ends, so a quote there gets a space at its end.
+    pub(crate) fn text_of_edit(&self) -> String {
+        let mut lines: Vec<String> = self.text.split('\n').map(String::from).collect();
+        let last = self.own_lines.unwrap_or(lines.len()).checked_sub(1);
+        if let Some(line) = last.and_then(|last| lines.get_mut(last)).filter(|it| is_attached(it)) {
+            line.push(' ');
+        }
+        lines.join("\n")
+    }
+
+    /// Puts the own text of the `stored` message before this message, which has only attachments.
+    pub(crate) fn keep_text_of(&mut self, stored: &Message, is_edited: bool) {
+        let mut kept: Vec<&str> = ChatText::parse(stored.content.text()).text.lines().collect();
+        if is_edited {
+            while kept.pop_if(|line| line.is_empty() || is_attached(line)).is_some() {}
+            // The pretext of an attachment is no quote, and is usually sent again.
+            let pretext: Vec<&str> = self.text.lines().take_while(|line| !is_quote(line)).collect();
+            kept.truncate(kept.strip_suffix(&pretext[..]).unwrap_or(&kept).len());
+        } else {
+            kept.truncate(own_lines_of(stored).unwrap_or(usize::MAX));
+        }
+        self.own_lines = Some(kept.len());
         for control in self.panel.iter_mut().flat_map(|panel| &mut panel.controls) {
             control.line = control.line.map(|line| line + u32::try_from(kept.len()).unwrap_or(0));
         }
@@ -111,14 +143,10 @@ impl BotMessage {
         let mut shown = sorter.message(&mut source);
         // As at Slack, a bare `@name` is a mention only in a block, unless the message says otherwise.
         let linking = webhook::link_names(payload).map_or((false, true), |links| (links, links));
-        let (mut marked, mut unknown) = webhook::convert(&shown, names, linking);
-        if marked.lines().any(is_quote) {
-            shown["attachments"].take();
-            let (own, _) = webhook::convert(&shown, names, linking);
-            if own.lines().last().is_some_and(is_attached) && marked.starts_with(&own) {
-                marked.insert(own.len(), ' ');
-            }
-        }
+        let (marked, mut unknown) = webhook::convert(&shown, names, linking);
+        let own_lines = list(&shown["attachments"].take())
+            .next()
+            .map(|_| webhook::convert(&shown, names, linking).0.lines().count());
         unknown.append(&mut sorter.unknown);
         let Sorter { mut controls, mut warnings, .. } = sorter;
         let lines = marked
@@ -134,7 +162,14 @@ impl BotMessage {
             }
             panel.into()
         });
-        Self { text: marked.replace(MARK, ""), panel, warnings, unknown, pictures: Vec::new() }
+        Self {
+            text: marked.replace(MARK, ""),
+            own_lines,
+            panel,
+            warnings,
+            unknown,
+            pictures: Vec::new(),
+        }
     }
 }
 
@@ -142,7 +177,7 @@ fn is_quote(line: &str) -> bool {
     line.starts_with('>')
 }
 
-/// Whether `line` can belong to an attachment, which becomes a quote. A quote that ends a message's own text has a space at its end.
+/// Whether `line` can belong to an attachment, which becomes a quote.
 fn is_attached(line: &str) -> bool {
     is_quote(line) && (!line.ends_with(' ') || line == "> ")
 }
@@ -341,13 +376,19 @@ mod tests {
     #[test]
     fn new_attachments_replace_only_the_former_ones() {
         let convert = |payload| BotMessage::of(&payload, &Imported::new(), true);
-        let attached = |text| json!([{ "pretext": "Status", "text": text }]);
+        let attached = |pretext, text| json!([{ "pretext": pretext, "text": text }]);
         for (text, kept) in [("", ""), ("Deploy", "Deploy\n"), ("&gt; asked", "> asked \n")] {
-            for former in [json!([]), attached("one\n\ntwo")] {
-                let stored = convert(json!({ "text": text, "attachments": former }));
-                let mut update = convert(json!({ "attachments": attached("done") }));
-                update.keep_text_of(&stored.text);
-                assert_eq!(update.text, format!("{kept}Status\n> done"));
+            for former in [json!([]), attached("Old", "one\n\ntwo")] {
+                let first = convert(json!({ "text": text, "attachments": former }));
+                let mut stored =
+                    Message::of(crate::domain::Kind::Chat, "bot").with_id(first.end_of_id());
+                stored.content = first.text.as_str().into();
+                for (is_edited, state) in [(false, "running"), (true, "done")] {
+                    let mut update = convert(json!({ "attachments": attached("Status", state) }));
+                    update.keep_text_of(&stored, is_edited);
+                    stored.content = update.text_of_edit().as_str().into();
+                    assert_eq!(stored.content.text(), format!("{kept}Status\n> {state}"));
+                }
             }
         }
     }

@@ -58,7 +58,6 @@ pub(crate) mod sites;
 pub(super) mod state_machine;
 mod upkeep;
 
-pub(crate) use queries::names::exists as room_exists;
 #[cfg(feature = "search")]
 pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;

@@ -13,10 +13,8 @@ use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
-use crate::server::chat_state::Account;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore};
-use crate::server::replicated_log::room_exists;
 use crate::storage::uploads::Uploads;
 
 /// How many accounts one step looks through for a token.
@@ -72,22 +70,6 @@ impl Server for ApiLink<'_> {
         self.shell.step_in_turn(self.conn, |node, _| {
             node.engine.has_room(&node.core, room)
                 && !node.log_engine().is_some_and(|log| log.storage.rooms.is_title_of_other(room))
-        })
-    }
-
-    fn is_name_of_other(&self, name: &str, own: &str) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
-            node.log_engine().is_some_and(|engine| {
-                let (storage, exists) =
-                    (&engine.storage, |id: &str| room_exists(engine, &node.core, id));
-                match &storage.rooms.named(name, Prefer::Title, exists)[..] {
-                    [] => !storage
-                        .people
-                        .named(name, |user| storage.account(user).is_some_and(Account::has_owner))
-                        .is_empty(),
-                    rooms => rooms.iter().any(|room| room != own),
-                }
-            })
         })
     }
 

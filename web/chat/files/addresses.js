@@ -5,6 +5,7 @@
 
 import { ask, chat } from "../model/state.js";
 import { hasWorker, onFileWanted } from "../shell/offline.js";
+import { element } from "../widgets/dom.js";
 
 // A picture or a recording that does not load is asked for again, because its server may have died.
 const ATTEMPTS = 5;
@@ -51,8 +52,7 @@ export async function openFile({ file, name }, isShown) {
   // A refusal has its reason only here.
   await ticketFor(file);
   const href = await addressOf(file, isShown ? "?view=pdf" : "?save");
-  const isSavedCopy = !isShown && href.startsWith("blob:");
-  Object.assign(document.createElement("a"), { href, rel: "noopener" }, isSavedCopy ? { download: name } : { target: "_blank" }).click();
+  element("a", !isShown && href.startsWith("blob:") ? { href, download: name } : { href, target: "_blank", rel: "noopener" }).click();
 }
 
 /** @param {HTMLImageElement | HTMLMediaElement} image @param {number} file @param {() => void} [failed] is called after the last attempt */

@@ -39,7 +39,10 @@ const installed = new Promise((resolve) => {
 });
 
 /** Whether a worker serves the requests of this page. @returns {Promise<boolean>} */
-export const hasWorker = async () => Boolean(workers?.controller ?? (await installed, workers?.controller));
+export async function hasWorker() {
+  if (!workers?.controller) await installed;
+  return Boolean(workers?.controller);
+}
 
 /** Answers the worker's questions for files. @param {(file: number) => Promise<string>} ticketFor */
 export function onFileWanted(ticketFor) {

@@ -11,7 +11,7 @@ use crate::domain::content::controls::{Revision, with_panel};
 use crate::domain::content::{React, Update};
 use crate::domain::emoji::as_reaction;
 use crate::domain::ids::partners;
-use crate::domain::{Cause, ChatText, Index, Kind, Message};
+use crate::domain::{Cause, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
@@ -69,7 +69,8 @@ impl Method<'_, '_> {
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
         let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
-        self.bot.post(room, &said, None).map_err(|error| {
+        let id = || new_id() + &message.end_of_id();
+        self.bot.post_with(room, &said, id).map_err(|error| {
             // As at Slack, a private room is unknown to an outsider.
             let is_hidden = error.code() == "NOT_ALLOWED"
                 && partners(room).is_none()
@@ -97,7 +98,7 @@ impl Method<'_, '_> {
         let Some(mut former) = details.context.and_then(|it| object(it.source?.as_bytes()).ok())
         else {
             let mut message = self.message("text", true)?;
-            message.keep_text_of(ChatText::parse(msg.content.text()).text);
+            message.keep_text_of(&msg, details.edited_ms.is_some());
             return must_show_something(message);
         };
         let is_markdown = former.get("mrkdwn") == Some(&json!(false));
@@ -171,7 +172,7 @@ pub(super) fn replace(
     index: Index,
     message: BotMessage,
 ) -> Outcome<()> {
-    let BotMessage { text, panel, .. } = message;
+    let (text, panel) = (message.text_of_edit(), message.panel);
     if method.read(room, index)?.0.sender_id != method.ids.own {
         return Err(Failure::new(
             "cant_update_message",

@@ -15,7 +15,7 @@ use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::{Call, number_of};
 use crate::gateway::api::files::refused;
 use crate::gateway::api::form::Form;
-use crate::gateway::slack_text::bot_message::{BotMessage, PICTURE_IGNORED};
+use crate::gateway::slack_text::bot_message::{BotMessage, PICTURE_IGNORED, own_lines_of};
 use crate::gateway::slack_text::{Imported, of_webhook};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
@@ -170,7 +170,9 @@ pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
     // A message without a comment shows the name of its file.
     let is_name =
         |file: &SharedFile| [&*file.upload.name, &*as_text(&file.upload.name)].contains(&text);
-    if !(text.is_empty() || details.files.iter().any(is_name)) {
+    let is_title =
+        own_lines_of(&msg) == Some(0) && !text.starts_with('>') && details.edited_ms.is_none();
+    if !(text.is_empty() || is_title || details.files.iter().any(is_name)) {
         return Err(refusal("its message has a text; chat.delete deletes both"));
     }
     chat::remove(method, &msg.room_id, msg.seq.unwrap_or_default()).map_err(|failure| {
@@ -196,7 +198,7 @@ pub(super) fn share(method: &mut Method) -> Outcome<Value> {
     };
     let has_comment = !comment.text.trim().is_empty();
     if !has_comment {
-        comment.text = titles();
+        (comment.text, comment.own_lines) = (titles(), Some(0));
     }
     let index = method.say(&rooms[0], &comment, &numbers)?;
     let (msg, details) = method.read(&rooms[0], index)?;

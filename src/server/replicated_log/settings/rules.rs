@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn each_rule_can_be_set_and_is_stored_in_one_spelling() {
-        let typed = "https://Chat.example.org|ops@example.org|No|OPEN|with-code|720h|b=1w, #A=24h,z=Forever|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No|Corp.example, 2a00::1/32";
+        let typed = "https://Chat.example.org|ops@example.org|Yes|OPEN|with-code|720h|b=1w, #A=24h,z=Forever|2 days|1,000|7|8|9%|1.5GB|0|1024MiB|No|Corp.example, 2a00::1/32";
         let (mut rules, defaults) = (Rules::default(), Rules::default().texts());
         for ((name, default), text) in defaults.into_iter().zip(typed.split('|')) {
             rules.set(name, text).unwrap();

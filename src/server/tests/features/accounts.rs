@@ -291,7 +291,7 @@ fn what_an_operator_takes_back_ends_the_sessions_that_used_it_and_no_others() {
             [true, false, true],
         ),
         (AccountContent::Revoke { name: name(), token: None }, [true, false, false]),
-        (AccountContent::Reset { name: name(), login: verifier("another") }, [false, true, true]),
+        (AccountContent::Reset { name: name(), login: verifier("another") }, [false; 3]),
         (AccountContent::Disable { name: name(), disabled: true }, [false; 3]),
         (AccountContent::Remove { name: name() }, [false; 3]),
         (AccountContent::Role { name: name(), role: Role::Guest }, [true; 3]),

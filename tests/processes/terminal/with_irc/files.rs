@@ -11,7 +11,7 @@ fn a_file_goes_from_terminal_to_terminal_past_a_dead_server_and_irc_gets_a_link(
     let (mut alice, mut bob_at_irc) =
         (terminal(&cluster, "alice"), irc(&cluster, "bob", "echo-message"));
     alice.types(&format!("/upload '{}'\r", path.display()));
-    alice.shows("may contain the location");
+    alice.shows("uploading");
     assert!(bob_at_irc.wait_for(" NOTICE #lobby :[file] http://").contains("/#lobby/"));
     let mut bob = Terminal::start(&cluster.connect_list(0), "bob", &[], PASSWORD, true);
     bob.shows("my \u{8ba1}.mov, 293 KiB; /download #1 saves it");

@@ -24,8 +24,8 @@ admin CLIENT_JOIN - {"password": "sesame"}
 admin HEARTBEAT - {"shows": "lobby", "hidden": false, "awaits": []}
 admin ACCOUNT - {"kind": "add", "name": "bot$n", "role": "member", "login": {"invitation": {"id": "$id1"}}}
 admin ACCOUNT - {"kind": "add", "name": "new$n", "role": "member", "login": $login}
-admin ACCOUNT - {"kind": "token", "name": "bot$n", "token": {"id": "$id2", "lasts_ms": 3600000}}
 admin ACCOUNT - {"kind": "revoke", "name": "bot$n", "token": "$id1"}
+admin ACCOUNT - {"kind": "token", "name": "bot$n", "token": {"id": "$id2", "lasts_ms": 3600000}}
 newcomer CLIENT_JOIN - {"password": "sesame"}
 guest CLIENT_JOIN - {}
 guest RENAME - {"name": "visitor$n"}

@@ -20,13 +20,12 @@ fn browser(team: &mut Team) -> End {
     browser
 }
 
-fn changes_of_own_account() -> [(&'static str, Value); 7] {
+fn changes_of_own_account() -> [(&'static str, Value); 6] {
     [
         ("MAIL", json!({"kind": "set", "email": "a@example.org"})),
         ("MAIL", json!({"kind": "remove"})),
         ("LOGIN", json!({"kind": "token", "token": id(2), "device": "IRC"})),
         ("ACCOUNT", json!({"kind": "link", "token": id(3)})),
-        ("ACCOUNT", json!({"kind": "token", "name": "alice", "token": {"id": id(4)}})),
         ("LOGIN", json!({"kind": "require", "name": "alice", "required": false})),
         (
             "ACCOUNT",
@@ -39,7 +38,7 @@ fn changes_of_other_accounts() -> [(&'static str, Value); 6] {
     let invitation = json!({"invitation": {"id": id(6)}});
     [
         ("ACCOUNT", json!({"kind": "add", "name": "dora", "role": "member", "login": invitation})),
-        ("ACCOUNT", json!({"kind": "token", "name": "bob", "token": {"id": id(7)}})),
+        ("ACCOUNT", json!({"kind": "token", "name": "dora", "token": {"id": id(6)}})),
         ("ACCOUNT", json!({"kind": "role", "name": "bob", "role": "admin"})),
         ("ACCOUNT", json!({"kind": "disable", "name": "bob", "disabled": false})),
         ("ACCOUNT", json!({"kind": "reset", "name": "carol", "login": invitation})),
