@@ -5,7 +5,7 @@ import unittest
 from tests.browser.test_catching_up import post
 from tests.browser.test_parts import fill, use_menu
 from tests.browser.test_reading import HOLD, TwoRooms
-from tests.harness.browser import DIRECT, ENGINE, ENTER
+from tests.harness.browser import ENGINE, ENTER
 from tests.harness.servers import ROOT, until
 
 PICTURE = ROOT / "docs/use/chat.png"
@@ -49,8 +49,8 @@ class Layout(TwoRooms):
         """How the server tells the browser to treat the file that a click opens."""
         self.page.js("window.link = null; HTMLAnchorElement.prototype.click = function () { window.link = this.href }")
         self.page.click(selector)
-        with DIRECT.open(self.page.until("the file opens", lambda: self.page.js("return window.link"))) as answer:
-            return answer.headers.get_content_disposition()
+        link = self.page.until("the file opens", lambda: self.page.js("return window.link"))
+        return self.page.js("return fetch(arguments[0]).then((answer) => answer.headers.get('Content-Disposition').split(';')[0])", link)
 
     def test_pictures_form_a_grid_that_does_not_move_while_they_load(self):
         page = self.log_in()

@@ -202,7 +202,8 @@ impl Chat {
             // What was written before an invitation is no event.
             (Way::Memberships, is_member.then_some(must_if(partners(place).is_some()))),
             (Way::Mail, self.mails(who, number, message)),
-            (Way::Search, Some(Promise::Must)),
+            // It leaves out what only the role `admin` opens.
+            (Way::Search, self.is_told(who, place).then_some(Promise::Must)),
             (Way::Quotation, Some(Promise::Must)),
             (Way::Pins, message.is_pinned.then_some(Promise::Must)),
             (Way::Saved, person.saved.get(&number).copied()),
