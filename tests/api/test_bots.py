@@ -115,8 +115,8 @@ class Bots(unittest.TestCase):
 
     def test_the_terminal_gives_suggests_and_sends_a_command(self):
         bot, (keys, screen) = Bot(self.cluster, "cook"), pty.openpty()
-        events = self.follow(bot, 0)
         bot.make(self.servers[0], "kitchen")
+        events = self.follow(bot, 0)
         command = [PROGRAM, "client", "--connect", self.servers[0].address, "--name", "mika", "--room", "kitchen"]
         env = ENV | {"ROUNDTABLE_PASSWORD": PASSWORD, "TERM": "xterm", "NO_COLOR": "1", "HOME": str(self.cluster.folder)}
         client = self.enterContext(subprocess.Popen(command, stdin=screen, stdout=screen, stderr=screen, env=env))

@@ -40,6 +40,7 @@ class Disks(unittest.TestCase):
             cls.bot = Bot(cls.cluster, "ci")
             for text in TEXTS:
                 cls.bot.post(server, "lobby", text)
+            cls.bot.make(server, "files")
             cls.file = cls.upload(server, FILE)
 
             def names_blocks():

@@ -59,11 +59,6 @@ impl Rights<'_> {
             || self.marks.follows(user, room_id)
             || self.rooms.member(user, room_id).is_some()
     }
-
-    /// Whether `timer` repeats a message for a room of which its `user` is no member any more. It must not fire.
-    pub(crate) fn is_repeat_of_outsider(self, user: &str, timer: &Timer) -> bool {
-        timer.repeat.is_some() && !self.may_repeat_in(user, &timer.room_id)
-    }
 }
 
 impl Overview<'_> {

@@ -137,6 +137,7 @@ impl Rooms {
     pub(super) fn set_member(&mut self, user: &str, room_id: &str, member: Option<Member>) -> bool {
         self.index_member(user, room_id, member.is_some());
         self.touched.users.extend(member.is_none().then(|| user.into()));
+        self.touched.memberships.extend(member.is_none().then(|| (user.into(), room_id.into())));
         // The first record of a room takes the place of its old list.
         self.touched.rooms.extend((!self.members.contains_key(room_id)).then(|| room_id.into()));
         let members = Arc::make_mut(self.members.or_default(room_id));

@@ -56,6 +56,8 @@ pub(crate) struct Touched {
     pub(crate) rooms: BTreeSet<String>,
     /// The users whose membership it has ended.
     pub(crate) users: BTreeSet<String>,
+    /// The same, each with the room.
+    pub(crate) memberships: Vec<(String, String)>,
 }
 
 /// The topic, the moderators and the rules of a room.

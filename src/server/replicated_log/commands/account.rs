@@ -79,20 +79,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, core, msg, &asked)?;
-    if let AccountContent::Token { name, token } = &asked
-        && !request.session.is_empty()
-    {
-        // The account may just have got its password at another server.
-        engine.must_be_current(&conn.to_string(), msg)?;
-        let is_imported = |it: &Account| engine.storage.imports.has_account(it.since);
-        if engine
-            .storage
-            .account(name)
-            .is_some_and(|it| !it.takes_token_from_admin(token.id, is_imported(it)))
-        {
-            return Err(Denial::TOKEN_OF_PERSON.of(msg).into());
-        }
-    }
     if restricted
         && !matches!(
             asked,
@@ -108,6 +94,20 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         if webhook.room.as_str() != LOBBY && !names::exists(engine, core, &webhook.room) {
             let text = text!("there is no room {room}; make it first", room = webhook.room);
             return Err(text.invalid(&msg.message_id).into());
+        }
+    }
+    if let AccountContent::Token { name, token } = &asked
+        && !request.session.is_empty()
+    {
+        // The account may just have got its password at another server.
+        engine.must_be_current(&conn.to_string(), msg)?;
+        let is_imported = |it: &Account| engine.storage.imports.has_account(it.since);
+        if engine
+            .storage
+            .account(name)
+            .is_some_and(|it| !it.takes_token_from_admin(token.id, is_imported(it)))
+        {
+            return Err(Denial::TOKEN_OF_PERSON.of(msg).into());
         }
     }
     if let AccountContent::Access { room, .. } = &asked {

@@ -6,7 +6,8 @@
 //! | leaving a room, or a removal | the repeating messages for that room. Each becomes a reminder for its next time |
 //! | a new password | the tokens that an operator has made for the person |
 //!
-//! Each is an ordinary entry, so servers of an earlier version agree with it. A new leader looks at all rooms and timers once.
+//! Each is an ordinary entry, so servers of an earlier version agree with it. A new leader looks at all rooms once. Every server notes
+//! who has left a room, because the state does not tell that from never having been a member.
 
 use std::collections::BTreeSet;
 
@@ -25,36 +26,50 @@ use crate::server::step::Step;
 pub(super) struct Lapses {
     has_seen_all: bool,
     rooms: BTreeSet<String>,
-    users: BTreeSet<String>,
+    /// Each user who has left a room while a message of theirs repeats there, with that room.
+    left: BTreeSet<(String, String)>,
     /// The last entry that it has appended for them.
     appended: Index,
+}
+
+fn repeats_in<'a>(
+    storage: &'a ReplicatedStorage,
+    (user, room_id): &'a (String, String),
+) -> impl Iterator<Item = &'a Timer> {
+    storage
+        .marks
+        .timers(user)
+        .iter()
+        .filter(move |timer| timer.repeat.is_some() && timer.room_id == *room_id)
 }
 
 impl Lapses {
     /// `entry` was just applied to `storage`.
     pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Decoded) {
-        if !self.has_seen_all {
-            return;
-        }
         let touched = storage.rooms.touched();
-        self.rooms.extend(touched.rooms.iter().cloned());
-        self.users.extend(touched.users.iter().cloned());
-        match entry.change() {
-            Change::Mode(_) | Change::Invite(_) | Change::Room(_) => {
+        if !touched.memberships.is_empty() || matches!(entry.change(), Change::Timer(_)) {
+            let has_ended = |(user, room_id): &&(String, String)| {
+                !storage.rights().may_repeat_in(user, room_id)
+            };
+            self.left.extend(touched.memberships.iter().filter(has_ended).cloned());
+            self.left.retain(|it| repeats_in(storage, it).next().is_some());
+        }
+        if self.has_seen_all {
+            self.rooms.extend(touched.rooms.iter().cloned());
+            if matches!(entry.change(), Change::Mode(_) | Change::Invite(_) | Change::Room(_)) {
                 self.rooms.insert(entry.room_id.clone());
             }
-            // Both may leave a room. A login lets the leader act for an account with a second factor.
-            Change::Follow(_) | Change::Register(..)
-                if !storage.marks.timers(&entry.sender_id).is_empty() =>
-            {
-                self.users.insert(entry.sender_id.clone());
-            }
-            // It may have been made at another site.
-            Change::Site(_) => {
-                self.users.extend(storage.marks.due_accounts(storage.log_time_ms()).cloned());
-            }
-            _ => {}
         }
+    }
+
+    /// Entries of the former leader may be lost.
+    pub(super) fn follow_leader(&mut self) {
+        *self = Self { left: std::mem::take(&mut self.left), ..Self::default() };
+    }
+
+    /// Whether `timer` of `user` is about to end, and must not fire.
+    pub(super) fn holds(&self, user: &str, timer: &Timer) -> bool {
+        timer.repeat.is_some() && self.left.contains(&(user.into(), timer.room_id.clone()))
     }
 
     /// Leader: appends what is due.
@@ -65,7 +80,6 @@ impl Lapses {
         }
         if !std::mem::replace(&mut self.has_seen_all, true) {
             self.rooms.extend(storage.rooms.with_rules().cloned());
-            self.users.extend(storage.marks.due_accounts(u64::MAX).cloned());
         }
         while let Some(room) = self.rooms.first() {
             for change in exclusions(storage, room) {
@@ -74,15 +88,13 @@ impl Lapses {
             }
             self.rooms.pop_first();
         }
-        while let Some(user) = self.users.first() {
-            let entries = endings(storage, user);
-            let can_act =
-                storage.account(user).and_then(|it| it.leaders_login(storage.log_time_ms()));
-            if !entries.is_empty() && can_act.is_some() {
-                let Some(index) = appender.append_as(user, entries, step) else { return };
+        for membership in self.left.iter().filter(|(user, _)| storage.sites.fires_timers_of(user)) {
+            let entries = endings(storage, membership);
+            if !entries.is_empty()
+                && let Some(index) = appender.append_as(&membership.0, entries, step)
+            {
                 self.appended = index;
             }
-            self.users.pop_first();
         }
     }
 }
@@ -97,12 +109,9 @@ fn exclusions(storage: &ReplicatedStorage, room_id: &str) -> Vec<AccountContent>
     banned.filter(|_| storage.sites.decides_about(room_id)).filter_map(exclusion).collect()
 }
 
-/// The entries that turn each repeating message of `user` for a room that it has left into a reminder.
-fn endings(storage: &ReplicatedStorage, user: &str) -> Vec<Message> {
-    let timers = storage.marks.timers(user).iter();
-    let left = timers.filter(|it| {
-        storage.rights().is_repeat_of_outsider(user, it) && storage.sites.fires_timers_of(user)
-    });
+/// The entries that turn each repeating message of a former `membership` into a reminder.
+fn endings(storage: &ReplicatedStorage, membership @ (user, _): &(String, String)) -> Vec<Message> {
+    let left = repeats_in(storage, membership);
     let requests = |timer: &Timer| {
         let reminder = Overview(storage).last_reminder(user, timer);
         [TimerRequest::Cancel { id: timer.id.clone() }, TimerRequest::Set(reminder)]

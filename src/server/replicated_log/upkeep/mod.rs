@@ -244,7 +244,7 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         self.withdrawals.appended = 0;
-        self.upkeep.lapses = lapses::Lapses::default();
+        self.upkeep.lapses.follow_leader();
         (self.upkeep.erased, self.upkeep.fired, self.upkeep.confirmed) = Default::default();
         (self.upkeep.trial_entry, self.upkeep.last_forget, self.upkeep.old_rules) =
             Default::default();

@@ -37,7 +37,7 @@ impl NewTimers {
 
 impl Upkeep {
     pub(super) fn fire_timers(&mut self, appender: &mut Appender, step: &Step) {
-        let (storage, new) = (appender.storage, &self.new_timers.0);
+        let (storage, new, lapses) = (appender.storage, &self.new_timers.0, &self.lapses);
         if storage.applied() < self.fired {
             return;
         }
@@ -45,7 +45,7 @@ impl Upkeep {
         let now_ms = Overview(storage).safe_ms(step.wall_ms, 0);
         let waits = |user: &String, timer: &Timer| {
             timer.at > safe_ms && !new.contains(&(user.clone(), timer.at))
-                || storage.rights().is_repeat_of_outsider(user, timer)
+                || lapses.holds(user, timer)
         };
         let due = Overview(storage).due_timers(now_ms, waits);
         let due = due.chain(Overview(storage).corrected_plans(now_ms)).take(FIRED_MAX);
