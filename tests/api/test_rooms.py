@@ -90,8 +90,9 @@ class Rooms(unittest.TestCase):
         events.close()
         self.assertEqual(eve.refusal(one, "GET", "events?rooms=staff"), (403, "NOT_ALLOWED"))
         until("the index has both", lambda: len(host.ask(one, "GET", "search?q=rumour")[1]["messages"]) == 2)
-        for query, rooms in [("rumour", ["shared"]), ("rumour+in:staff", [])]:
-            self.assertEqual([it["room"] for it in eve.ask(one, "GET", f"search?q={query}")[1]["messages"]], rooms)
+        self.assertEqual([it["room"] for it in eve.ask(one, "GET", "search?q=rumour")[1]["messages"]], ["shared"])
+        hidden, unknown = (eve.ask(one, "GET", f"search?q=rumour+in:{room}") for room in ["staff", "nowhere"])
+        self.assertEqual((hidden[0], hidden), (400, unknown))
         with Client(one, "eve", eve.token, []) as client:
             self.assertEqual({it["room_id"] for it in client.ask("INBOX")["content"]["items"]}, {"shared"})
         self.assertEqual(list(self.rooms(eve)), ["shared"])
