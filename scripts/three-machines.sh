@@ -23,6 +23,14 @@ on() { # NUMBER COMMAND...: runs a command on a machine; machine 0 is the switch
     ip netns exec "$net-$machine" "$@"
 }
 
+await() { # COMMAND...: repeats a command until it succeeds, for at most two minutes
+    local deadline=$((SECONDS + 120))
+    until "$@" >/dev/null 2>&1; do
+        [ "$SECONDS" -lt "$deadline" ] || { echo "three-machines: this has not happened: $*" >&2 && exit 1; }
+        sleep 0.1
+    done
+}
+
 for machine in 0 1 2 3; do
     ip netns add "$net-$machine"
     on "$machine" ip link set lo up
@@ -37,7 +45,7 @@ for machine in 1 2 3; do
     mkdir "$folder/host$machine"
 done
 on 0 tcpdump -i switch -U -w "$folder/wire" 2>"$folder/tcpdump" &
-until grep -q 'listening on' "$folder/tcpdump"; do sleep 0.1; done
+await grep -q 'listening on' "$folder/tcpdump"
 
 # The command of the guide, for the first machine; the others swap the numbers.
 command=$(grep -m 1 '^roundtable server --id n1 --design raft' docs/operate/servers.md)
@@ -49,13 +57,13 @@ for machine in 1 2 3; do
     (cd "$folder/host$machine" && on "$machine" "$program" $own >log 2>&1) &
 done
 for machine in 1 2 3; do
-    until on "$machine" "$program" status --check ready --connect 127.0.0.1:7001 >/dev/null 2>&1; do sleep 0.2; done
+    await on "$machine" "$program" status --check ready --connect 127.0.0.1:7001
 done
 
 invitation=$(on 1 "$program" invite --key-file "$folder/host1/cluster.key" --connect 10.77.0.1:7001)
 echo "$invitation"
 chat=$(sed 's/^roundtable //' <<<"$invitation")
-if on 2 "$program" $chat --name eve --room teahouse </dev/null >/dev/null 2>&1; then
+if on 2 "$program" $chat --name eve --room lobby </dev/null >/dev/null 2>&1; then
     echo "three-machines: a stranger got in without a password" >&2
     exit 1
 fi
@@ -65,18 +73,18 @@ for name in alice bob; do
 done
 chat="$chat --password-file $folder/password"
 : >"$folder/bob"
-on 3 "$program" $chat --name bob --room teahouse --expect 2 --linger-ms 60000 </dev/null >"$folder/heard" 2>"$folder/bob" &
+on 3 "$program" $chat --name bob --room lobby --expect 2 --linger-ms 60000 </dev/null >"$folder/heard" 2>"$folder/bob" &
 bob=$!
-until grep -q 'you joined' "$folder/bob"; do sleep 0.1; done
-printf 'the parrot is green\nyes it is\n' | on 2 "$program" $chat --name alice --room teahouse >/dev/null 2>&1
+await grep -q 'you joined' "$folder/bob"
+printf 'the parrot is green\nyes it is\n' | on 2 "$program" $chat --name alice --room lobby >/dev/null 2>&1
 wait "$bob"
 cat "$folder/heard"
 grep -q 'alice: the parrot is green' "$folder/heard"
 
 # What is sent in plain text must be found, or the search proves nothing.
 on 1 bash -c 'echo the control bird >/dev/udp/10.77.0.2/9'
-until grep -q 'control bird' "$folder/wire"; do sleep 0.1; done
-for word in parrot alice sesame teahouse message_id CHAT; do
+await grep -q 'control bird' "$folder/wire"
+for word in parrot alice sesame lobby message_id CHAT; do
     if grep -a -q "$word" "$folder/wire"; then
         echo "three-machines: \"$word\" crossed the network in plain text" >&2
         exit 1
