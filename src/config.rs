@@ -41,7 +41,7 @@ pub(crate) use file::{FILE_BYTES_MAX, fields_of};
 pub(crate) use settings::ServerSettings;
 pub(crate) use settings::Tuning;
 
-use crate::domain::content::settings::Text;
+use crate::protocol::content::settings::Text;
 
 /// The default UDP port for discovery.
 pub(crate) const DISCOVERY_PORT: u16 = 5007;

@@ -19,11 +19,11 @@ pub(super) use crate::client::servers::Servers;
 use crate::client::{ChatClient, ClientSettings, Operator, Password, fetch_status_of_room};
 use crate::config;
 use crate::domain::ClusterName;
-use crate::domain::content::mail::Email;
-use crate::domain::content::{ClusterStatus, Release};
+use crate::domain::email::Email;
 use crate::domain::input::name::{is_converted, readable};
 use crate::error::StartError;
 use crate::network::UDPHandler;
+use crate::protocol::content::{ClusterStatus, Release};
 use crate::system::threads::Threads;
 
 /// Why a client does not send its password to a server that it found by discovery.

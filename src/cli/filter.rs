@@ -319,7 +319,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
     fn name_unacknowledged(&mut self) {
         let left = self.client.unacknowledged();
         for chat in left.iter().take(NAMED_MAX) {
-            let text: String = chat.text.chars().take(60).collect();
+            let text: String = chat.text.source().chars().take(60).collect();
             self.fail(&format!("not acknowledged: {} {text:?}", chat.message_id));
         }
         if let Some(more) = left.len().checked_sub(NAMED_MAX).filter(|more| *more > 0) {

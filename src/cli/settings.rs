@@ -16,13 +16,13 @@ use crate::client::explain::settings::{moved_retentions, waiting};
 use crate::config::ServerSettings;
 use crate::config::options::choice;
 use crate::domain::NodeId;
-use crate::domain::content::settings::{
-    NONE, RETENTION, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
-};
 use crate::domain::input::keyword;
 use crate::domain::input::secret_file;
 use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
+use crate::protocol::content::settings::{
+    NONE, RETENTION, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
+};
 use crate::system::text::read_text;
 
 mod change;

@@ -7,8 +7,8 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::outside;
 use super::stores::Place;
-use crate::domain::content::settings::{NONE, Text, Values, is_of_provider, is_secret};
 use crate::domain::input::{keyword, trim};
+use crate::protocol::content::settings::{NONE, Text, Values, is_of_provider, is_secret};
 use crate::server::Design;
 use crate::server::replicated_log::settings::Rules;
 use crate::server::replicated_log::settings::table::{OF_RING, SETTINGS, tidy};

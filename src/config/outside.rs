@@ -10,14 +10,14 @@ use super::chat::ChatFlags;
 use super::outbound::OutboundSettings;
 use super::sign_on::SignOnSettings;
 use super::stores::{Place, StoreSettings};
-use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::settings::{
-    NONE, Text, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
-};
 use crate::domain::input::address::web_url;
 use crate::domain::input::{keyword, size, trim};
 use crate::domain::provider::ProviderSettings;
 use crate::error::StartError;
+use crate::protocol::content::enrolment::{Setting, Shared};
+use crate::protocol::content::settings::{
+    NONE, Text, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
+};
 use crate::server::settings::{Outside, Retain, parse_age};
 use crate::storage::objects::Stores;
 

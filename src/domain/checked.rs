@@ -92,7 +92,7 @@ pub struct Fault(String);
 
 impl Fault {
     /// Returns `fault` as an error that names `what` and the beginning of `text`.
-    pub(super) fn check(what: &str, text: &str, fault: Option<String>) -> Result<(), Self> {
+    pub(crate) fn check(what: &str, text: &str, fault: Option<String>) -> Result<(), Self> {
         fault.map_or(Ok(()), |fault| {
             let start: String = text.chars().take(ID_BYTES_MAX).collect();
             Err(Self(format!("{what} {start:?} {fault}")))
@@ -238,7 +238,7 @@ impl Deref for Address {
 }
 
 /// Deserialises a session id.
-pub(super) fn session<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+pub(crate) fn session<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     let text = String::deserialize(deserializer)?;
     Fault::check("the session", &text, printable_fault(&text, SESSION_BYTES_MAX))
         .map_err(D::Error::custom)?;

@@ -20,7 +20,7 @@ pub(crate) use conversation::partner;
 pub use conversation::{conversation, partners};
 pub use name::Name;
 pub(crate) use name::NameFault;
-pub(crate) use old::renewed;
+
 use old::renewed_incarnation;
 pub(crate) use old::{Named, renewed_id};
 
@@ -173,6 +173,9 @@ impl fmt::Display for Term {
         write!(f, "{}@{}", self.counter, self.leader.node_id())
     }
 }
+
+/// An index in the log, from 1; 0 means "before the first entry".
+pub type Index = u64;
 
 #[cfg(test)]
 mod tests {

@@ -12,7 +12,7 @@
 
 use std::fmt;
 
-use crate::domain::refusal_text::{RefusalText, text};
+use crate::domain::sentence::{Sentence, text};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization as _;
@@ -64,7 +64,7 @@ pub(crate) fn password_fault(password: &str) -> Option<String> {
 }
 
 /// The same, in a form that the chat page translates.
-pub(crate) fn password_refusal(password: &str) -> Option<RefusalText> {
+pub(crate) fn password_refusal(password: &str) -> Option<Sentence> {
     is_short(&stored_password(password))
         .then(|| text!("a password has at least {count} characters", count = PASSWORD_CHARS_MIN))
 }

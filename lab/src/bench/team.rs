@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use roundtable::domain::content::{AccountContent, NewLogin, NewToken, Role};
 use roundtable::domain::ids::Name;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
+use roundtable::protocol::content::{AccountContent, NewLogin, NewToken, Role};
 use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 use serde_json::{Value, json};
 

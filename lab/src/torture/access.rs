@@ -7,9 +7,9 @@ use crate::local_cluster::LocalCluster;
 use crate::sim::checker::Violation;
 use crate::sim::history::{Act, History};
 use roundtable::client::{ClientSettings, Password};
-use roundtable::domain::content::{AccountContent, NewLogin, Role};
 use roundtable::error::StartError;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
+use roundtable::protocol::content::{AccountContent, NewLogin, Role};
 use roundtable::server::Design;
 use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 

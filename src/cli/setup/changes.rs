@@ -13,12 +13,12 @@ use crate::client::explain::{address, owners};
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
-use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::settings::{
+use crate::error::StartError;
+use crate::protocol::content::enrolment::{Setting, Shared};
+use crate::protocol::content::settings::{
     NONE, PLACES, RETENTION, Row, Text, Values, is_chat_wide_flag, is_secret,
 };
-use crate::domain::content::sites::Standing;
-use crate::error::StartError;
+use crate::protocol::content::sites::Standing;
 
 fn chat_of(own: &Servers) -> Result<Chat, StartError> {
     Chat::find(Servers { addresses: own.addresses.clone(), tls: own.tls.clone() }, None)

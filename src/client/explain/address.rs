@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use super::{Condition, NamedFinding};
-use crate::domain::content::ClusterStatus;
 use crate::domain::input::address::TypedAddress;
+use crate::protocol::content::ClusterStatus;
 
 /// The domains of RFC 2606, which the public DNS never leads to a chat.
 const RESERVED: [&str; 6] =
@@ -107,7 +107,7 @@ pub(crate) fn judge(address: &str, met: Met, status: &ClusterStatus) -> Option<N
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::{Liveness, ServerStatus};
+    use crate::protocol::content::{Liveness, ServerStatus};
 
     #[test]
     fn reserved_names_and_the_loopback_of_another_computer_are_not_tried() {

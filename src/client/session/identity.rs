@@ -10,11 +10,12 @@
 
 use std::fmt;
 
-use super::{Effects, Question, Request, Session};
+use super::{Effects, Purpose, Session};
 use crate::client::change::Change;
 use crate::client::event::ClientEvent;
-use crate::domain::content::{ClientJoin, ErrorContent, Welcome};
-use crate::domain::{Message, Secret};
+use crate::domain::Secret;
+use crate::protocol::content::{ClientJoin, Rename, Welcome};
+use crate::protocol::{Message, Refusal, Request};
 
 /// The user's password. Its `Debug` output hides it.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -133,11 +134,13 @@ impl Session {
 
     /// The servers have forgotten the session, so it starts anew. Messages sent on earlier connections may have been
     /// accepted, and are given up. The others are sent in the new session.
-    pub(super) fn expired(&mut self, error: &ErrorContent) -> Effects {
+    pub(super) fn expired(&mut self, error: &Refusal) -> Effects {
         if let Some(rename) = self.take_unanswered_rename() {
             // Only the answer was lost: the servers know the session under its new name.
             let mut step = self.change_server(&error.reason);
-            step.events.extend(self.on_change(&rename).events);
+            step.events.extend(
+                self.on_change(&Message::new(&self.username, ()), Change::Rename(rename)).events,
+            );
             return step;
         }
         self.identity.renew();
@@ -148,23 +151,21 @@ impl Session {
             "this message may have been delivered already; check, and send it again if not";
         step.events.extend(doubtful.into_iter().map(|chat| ClientEvent::Refused {
             message_id: chat.message_id,
-            code: error.code.clone(),
+            code: error.code.to_string(),
             reason: reason.into(),
             retryable: false,
         }));
         step
     }
 
-    /// The user's request for another name, if there is one without an answer, as the notice that the servers sent.
-    fn take_unanswered_rename(&mut self) -> Option<Message> {
-        let rename = |request: &Request| match request {
-            Request::Ask(Question::Change(_, change @ Change::Rename(_))) => {
-                Some(change.to_parts())
-            }
+    /// Removes the user's request for another name, if there is one without an answer.
+    fn take_unanswered_rename(&mut self) -> Option<Rename> {
+        let rename = |(_, request): &(Purpose, Request)| match request {
+            Request::Rename(rename) => Some(rename.clone()),
             _ => None,
         };
-        let (message_type, content) = self.requests.values().find_map(rename)?;
-        self.requests.retain(|_, request| rename(request).is_none());
-        Some(Message { content, ..Message::of(message_type, &self.username) })
+        let first = self.requests.values().find_map(rename)?;
+        self.requests.retain(|_, pending| rename(pending).is_none());
+        Some(first)
     }
 }

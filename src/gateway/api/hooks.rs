@@ -1,4 +1,4 @@
-//! Incoming [webhooks](crate::domain::webhook) in Slack's format.
+//! Incoming [webhooks](crate::protocol::content::webhook) in Slack's format.
 //!
 //! ```text
 //!   POST /hooks/NAME/SECRET    {"text":"*done*"}  or  payload=%7B%22text…    ──▶    200 ok
@@ -17,14 +17,14 @@ use super::bot::Bot;
 use super::call::Call;
 use super::{Answer, ApiError, form, mentions, slack_ids};
 use crate::domain::Token;
-use crate::domain::content::reach::Missed;
 use crate::domain::input::json::{self, BODY_VALUES_MAX};
 use crate::domain::mentions::exact::without_marks;
 use crate::domain::shown_names::key_of;
-use crate::domain::webhook::PREFIX;
 use crate::gateway::slack_text;
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::response::Response;
+use crate::protocol::content::reach::Missed;
+use crate::protocol::content::webhook::PREFIX;
 use crate::system::text::decode;
 
 /// How many parts of a form are searched for the payload.
@@ -86,7 +86,7 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     // A repeat has the same key, even if its names have got other marks.
     let plain = without_marks(&text);
     let key = key.map(|key| bot.keyed(key, &["message", &room, plain.as_ref().unwrap_or(&text)]));
-    bot.post(&room, &text, key)?;
+    bot.post(&room, &text.as_str().into(), key)?;
     Ok(bot.missed_by(&text, &room))
 }
 

@@ -1,7 +1,7 @@
 //! Conversations of IRC clients with a [fake server](super::fake).
 
 use super::fake::Fake;
-use crate::network::translator::Translator;
+use crate::network::translator::{Translator, notice_in};
 
 /// What a client gets for `lines`, after it has registered as `alice` with `capabilities`.
 fn play(capabilities: &str, lines: &str) -> Vec<String> {
@@ -182,8 +182,10 @@ fn a_user_who_was_in_several_rooms_quits_once() {
     let fake = Fake::new();
     fake.client.set_user("alice");
     let mut told = Vec::new();
-    let mut tell =
-        |json: String| fake.client.translate(json.as_bytes(), &mut |line| told.push(line.to_vec()));
+    let mut tell = |json: String| {
+        fake.client
+            .translate(notice_in(json.as_bytes()).unwrap(), &mut |line| told.push(line.to_vec()))
+    };
     let quits = |room: &str| {
         format!(
             r#"{{"type":"LEAVE_ROOM","sender_id":"bob","room_id":"{room}","content":{{"reason":"bye","quits":true}}}}"#

@@ -9,9 +9,10 @@ use super::audit::Trail;
 use super::retention::{Retentions, end_by_setting};
 use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
-use crate::domain::content::audit::Act;
-use crate::domain::content::settings::{Text, is_secret};
-use crate::domain::{ClusterId, Index};
+use crate::domain::Index;
+use crate::protocol::content::audit::Act;
+use crate::protocol::content::settings::{Text, is_secret};
+pub(crate) use crate::protocol::entry::settings::{Choice, Choices, SettingsEntry, SiteLogins};
 
 /// See the module.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -22,36 +23,6 @@ pub(crate) struct ChatSettings {
     /// Only under the rules of version 0.6.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) retentions: Retentions,
-}
-
-pub(crate) type Choices = BTreeMap<String, Choice>;
-
-/// What an operator has chosen for one setting. Between sites the greater one wins.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Choice {
-    /// The time in milliseconds, but greater than that of the choice which it replaces.
-    pub(crate) stamp: u64,
-    /// `None` if it is left to the machines.
-    pub(crate) text: Option<Text>,
-    /// The only cluster for which it counts. A restored chat has another id, and so leaves the places of its original alone.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) of: Option<ClusterId>,
-}
-
-/// The rules for logins, in the record of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct SiteLogins {
-    pub(crate) choices: Choices,
-    /// The number of sites that read them. Version 0.4 stores the record without them, so it must be a new one after each upgrade.
-    pub(crate) readers: usize,
-}
-
-/// SETTINGS as an entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct SettingsEntry {
-    /// The version with which the change was checked. So neither a late entry nor a copy can undo a later change.
-    pub(crate) version: Index,
-    pub(crate) choices: Choices,
 }
 
 impl ChatSettings {

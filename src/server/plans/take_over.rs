@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 
 use super::{own_cluster, still_answers};
 use crate::client::servers::Servers;
-use crate::domain::content::ancestry::Successor;
-use crate::domain::content::operation::{Original, Ownership};
-use crate::domain::content::plan::Plan;
-use crate::domain::content::settings::{PLACES, SettingsAnswer, SettingsRequest, Text};
-use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::plural::counted;
 use crate::domain::{ClusterId, Index};
 use crate::error::StartError;
+use crate::protocol::content::ancestry::Successor;
+use crate::protocol::content::operation::{Original, Ownership};
+use crate::protocol::content::plan::Plan;
+use crate::protocol::content::settings::{PLACES, SettingsAnswer, SettingsRequest, Text};
+use crate::protocol::content::{ClusterStatus, Liveness};
 
 /// New values of settings, by name.
 type Wanted = BTreeMap<String, Option<Text>>;
@@ -237,7 +237,7 @@ fn parts_taken(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::operation::SeenCopies;
+    use crate::protocol::content::operation::SeenCopies;
 
     #[test]
     fn the_log_and_not_the_date_says_whether_a_backup_is_later_than_the_restore() {

@@ -6,7 +6,7 @@ import { fullTime } from "../text/times.js";
 import { asSentence, t, translated } from "../text/language.js";
 
 /**
- * `UpgradeStatus` in src/domain/content/upgrade.rs.
+ * `UpgradeStatus` in src/protocol/content/upgrade.rs.
  * @typedef {object} Upgrade
  * @property {string} version
  * @property {number} [until_ms]

@@ -11,7 +11,7 @@ import { expectReply } from "./bot_commands.js";
 import { showWords } from "./words.js";
 
 /**
- * @typedef {object} Control As in src/domain/content/controls.rs.
+ * @typedef {object} Control As in src/protocol/content/controls.rs.
  * @property {string} id
  * @property {string} [group]
  * @property {string} label

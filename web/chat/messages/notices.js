@@ -40,7 +40,7 @@ function messageReminder(text) {
 }
 
 /**
- * `Missed` in src/domain/content/reach.rs, and `Notice` in src/domain/content/notice.rs.
+ * `Missed` in src/protocol/content/reach.rs, and `Notice` in src/protocol/content/notice.rs.
  * @typedef {{mention: string, why?: string, users: string[]}} Missed
  * @typedef {{key: string, room?: string, reason?: string, values?: import("../text/language.js").Values, missed?: Missed[], ends_repeat?: boolean}} Keyed
  */

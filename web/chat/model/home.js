@@ -112,7 +112,7 @@ function timeIn(timeZone) {
 /** @param {string} time such as 22:30 */
 export const minuteOf = (time) => time.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
 
-/** Whether its owner wants no notification now, as in src/domain/content/quiet.rs. @param {Card} card */
+/** Whether its owner wants no notification now, as in src/protocol/content/quiet.rs. @param {Card} card */
 export function isQuiet({ quiet_until: until = 0, quiet_hours: hours, quiet_week: week }) {
   if (chatNow() < until) return true;
   const zone = (week ?? hours)?.zone;

@@ -3,10 +3,11 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::domain::content::mail::{Email, Encryption, MailSettings, SmtpServer};
-use crate::domain::content::settings::{NONE, Text};
+use crate::domain::email::Email;
 use crate::domain::input::address::TypedAddress;
 use crate::domain::input::{has_unit_m, keyword, trim};
+use crate::protocol::content::mail::{Encryption, MailSettings, SmtpServer};
+use crate::protocol::content::settings::{NONE, Text};
 use crate::server::settings::{Retain, parse_age};
 
 const AFTER: Duration = Duration::from_mins(15);

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::{LogEngine, Rules, sites};
-use crate::domain::content::settings::{NONE, Values, is_of_provider};
 use crate::domain::input::{count, size};
+use crate::protocol::content::settings::{NONE, Values, is_of_provider};
 use crate::server::core::Core;
 
 /// For each overruled setting, why it is not in force, if the chat had these `values`. A default is nobody's choice, and is left out.
@@ -65,7 +65,7 @@ fn reason(name: &str, all: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::settings::Text;
+    use crate::protocol::content::settings::Text;
 
     /// The reason for the first of the `settings`, such as `registration=open passwords=no`.
     fn reason_in(settings: &str) -> Option<String> {

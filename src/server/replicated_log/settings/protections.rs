@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Rules, values_of};
-use crate::domain::content::settings::{Text, Values};
+use crate::protocol::content::settings::{Text, Values};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::settings::{Retain, RoomAge};
 

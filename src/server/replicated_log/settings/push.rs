@@ -3,8 +3,9 @@
 //! Push needs no setup, so most backups have no choice that names their cluster. The server that has restored the backup appends that choice.
 
 use super::{LogEngine, cluster_of};
-use crate::domain::content::settings::{PUSH, Text};
-use crate::domain::{ClusterId, Kind, Message};
+use crate::domain::ClusterId;
+use crate::protocol::Message;
+use crate::protocol::content::settings::{PUSH, Text};
 use crate::server::chat_state::settings::{Choice, SettingsEntry};
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -43,9 +44,7 @@ pub(crate) fn append_missing_choice(engine: &mut LogEngine, core: &Core, step: &
             version: engine.storage.settings.version(),
             choices: [(PUSH.into(), choice)].into(),
         };
-        let entry = Message::of(Kind::Settings, "")
-            .with_id(format!("push-{}", engine.log.last()))
-            .with_content(&change);
+        let entry = Message::entry("", &change).with_id(format!("push-{}", engine.log.last()));
         engine.appender().append_own(Message { session: Some("operator".into()), ..entry }, step);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-use crate::domain::content::link_preview::{DESCRIPTION_BYTES_MAX, TITLE_BYTES_MAX};
+use crate::protocol::content::link_preview::{DESCRIPTION_BYTES_MAX, TITLE_BYTES_MAX};
 
 /// The names of `<meta>` for each part, the best one first.
 const TITLES: &[&str] = &["og:title", "twitter:title"];

@@ -13,8 +13,8 @@ use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 
 use super::{Attempt, PushSettings, Pusher, encryption};
-use crate::domain::content::{Notification, Subscription};
 use crate::network::http_client;
+use crate::protocol::content::{Notification, Subscription};
 use crate::server::chat_state::push::PushKey;
 use crate::server::workers::addresses;
 use crate::server::workers::carrier::Client;

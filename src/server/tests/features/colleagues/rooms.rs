@@ -1,7 +1,7 @@
 //! The rooms and the inbox of an account, private rooms, and groups.
 
 use super::*;
-use crate::domain::content::{ListedRoom, RoomList};
+use crate::protocol::content::{ListedRoom, RoomList};
 use crate::server::chat_state::Overview;
 
 impl Team {
