@@ -225,7 +225,11 @@ fn no_file_is_named_after_a_release() {
     }
 }
 
-/// How often `chat_state/` names a version of the rules before 0.9. No new feature needs that, so the number may only fall.
+/// The code that reads and applies old logs.
+const REPLAY: [&str; 3] =
+    ["server/chat_state/", "protocol/entry/change.rs", "protocol/entry/rules.rs"];
+
+/// How often the replay names a version of the rules before 0.9. No new feature needs that, so the number may only fall.
 const OLD_CONDITIONS: usize = 228;
 
 #[test]
@@ -242,7 +246,7 @@ fn only_the_replay_asks_about_old_rules() {
         for line in lines {
             let count = words(line).filter(is_old).count();
             let names_release = (2..=8).any(|minor| line.contains(&format!("Release(0, {minor})")));
-            if path.starts_with("server/chat_state/") {
+            if REPLAY.iter().any(|folder| path.starts_with(folder)) {
                 in_state += count;
             } else if count > 0 && !is_second_switch(line)
                 || names_release && path != "protocol/content/extras.rs"

@@ -22,6 +22,7 @@ use crate::client::status_query::ask;
 use crate::client::{QueryError, fetch_status};
 use crate::config::options::choice;
 use crate::domain::ClusterId;
+use crate::domain::SecretText;
 use crate::domain::input::address::TypedAddress;
 use crate::domain::visible::visible;
 use crate::error::StartError;
@@ -31,7 +32,6 @@ use crate::protocol::content::ClusterStatus;
 use crate::protocol::content::certificate::{
     CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
 };
-use crate::protocol::content::settings::Text;
 use crate::system::text::read_text;
 
 const HEADING: &str = "Public certificates";
@@ -170,7 +170,7 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
     let has_certificate = status.operation.acme.iter().any(|acme| !failed.contains(&&*acme.domain));
     match (new_chat_url(&status).filter(|_| has_certificate), request) {
         (Some(url), Some(CertificateRequest::Start(_))) => {
-            let wanted = [("chat-url".into(), Some(Text(url)))].into();
+            let wanted = [("chat-url".into(), Some(SecretText(url)))].into();
             Chat::find(servers, None)?.change(wanted, Consent::default(), Format::Text)?;
         }
         (Some(url), _) => {

@@ -104,7 +104,7 @@ impl JoinToken {
         attempt: &Token,
     ) -> Result<(Key, Shared), QueryError> {
         let request = Request::Enrol(Enrolment::Redeem {
-            token: self.secret.reveal(),
+            token: self.secret.reveal().into(),
             attempt: attempt.reveal(),
             server: id.clone(),
         })

@@ -315,7 +315,7 @@ fn order(
         if invite {
             return Ok::<_, StartError>(NewLogin::Invitation(token(Some(INVITATION_MS))));
         }
-        Ok(NewLogin::Verifier(verifier(name)?))
+        Ok(NewLogin::Verifier(verifier(name)?.into()))
     };
     let about = match &what {
         AccountCommand::Add { name, invite: true, .. }

@@ -1,7 +1,7 @@
 //! Finds the user name for a login with an e-mail address.
 
-use super::Password;
 use super::status_query::{QueryError, connected, exchange, is_safe};
+use crate::domain::SecretText;
 use crate::domain::email::Email;
 use crate::network::tls::ClientTls;
 use crate::protocol::content::login::SessionRequest;
@@ -14,13 +14,13 @@ pub(crate) fn user_of_address(
     server: &str,
     tls: Option<&ClientTls>,
     email: &Email,
-    password: &Password,
+    password: &SecretText,
 ) -> Result<Option<String>, QueryError> {
     connected(server, tls, |conn| {
         if !is_safe(conn) {
             return Ok(None);
         }
-        let join = ClientJoin { password: Some(password.text().into()), ..ClientJoin::default() };
+        let join = ClientJoin { password: Some(password.clone()), ..ClientJoin::default() };
         let join = Request::ClientJoin(SessionRequest { join, ..SessionRequest::default() }.into());
         match exchange::<Welcome>(conn, &Message::new(email.as_str(), join).with_id("address")) {
             Err(QueryError::Refused(Refusal {

@@ -29,10 +29,10 @@ use super::discovery::discover;
 use super::event::ClientEvent;
 use super::keeper;
 use super::outbox::{Outbox, Said};
-use super::session::identity::Password;
 use super::session::outstanding::Unacked;
 use super::session::{Question, Session};
 use super::shared::{Inner, State, flush};
+use crate::domain::SecretText;
 use crate::domain::checked::DEFAULT_CLUSTER;
 use crate::domain::ids::Name;
 use crate::domain::{Secret, VectorClock};
@@ -65,9 +65,9 @@ pub struct ClientSettings {
     /// The longest message that is sent, in bytes on the wire. The client refuses longer ones.
     pub frame_bytes_max: usize,
     /// The password of the user's account, or one of its tokens (designs `sequencer` and `raft`).
-    pub password: Option<Password>,
+    pub password: Option<SecretText>,
     /// The password that the user has chosen, if `password` is an invitation.
-    pub new_password: Option<Password>,
+    pub new_password: Option<SecretText>,
     /// Whom the client trusts. `None` means connections without TLS.
     pub tls: Option<ClientTls>,
     /// Whether the client may connect to other machines without TLS. Everyone on the way can then read the messages and the password.

@@ -192,6 +192,7 @@ pub(crate) const DEFAULT_CLUSTER: &str = "roundtable";
 
 /// The name of a cluster (`--cluster`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct ClusterName(Arc<str>);
 checked_text!(ClusterName, "the cluster name", id_fault, renewed_id);
@@ -205,6 +206,7 @@ impl Default for ClusterName {
 
 /// A network address to connect to: `host:port`, where the host is a name or an IP address.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Address(Arc<str>);
 checked_text!(Address, "the address", address_fault, |_| None);

@@ -10,6 +10,7 @@ const LOCAL_BYTES_MAX: usize = 64;
 
 /// An e-mail address in ASCII. It has nothing that needs quotes in a header or in a command of SMTP.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(try_from = "String")]
 pub(crate) struct Email(String);
 

@@ -79,6 +79,7 @@ fn take_digits<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
 
 /// The name of a server, unique in its cluster (`--id`). Sorts naturally; cheap to clone.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct NodeId(Arc<str>);
 
@@ -89,6 +90,7 @@ pub struct NodeId(Arc<str>);
 ///
 /// Incarnations are ordered by bytes: people never see this order, and clocks compare them at every step.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Incarnation(Arc<str>);
 

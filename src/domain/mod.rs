@@ -52,7 +52,7 @@ pub(crate) use checked::ClusterName;
 pub use cluster_id::ClusterId;
 pub use ids::{Incarnation, Index, NodeId, Term};
 pub use key::Key;
-pub use secret::Secret;
+pub use secret::{Secret, SecretText};
 pub use server_state::ServerState;
 pub use token::Token;
 pub(crate) use token::TokenId;

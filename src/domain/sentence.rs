@@ -34,10 +34,12 @@ pub(crate) use text;
 
 /// The field `text` of an ERROR, for example. It displays as the English sentence.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Sentence {
     /// The English sentence, with `{{name}}` for each value.
     pub(crate) key: String,
+    #[cfg_attr(test, ts(type = "Record<string, string | number>"))]
     pub(crate) values: BTreeMap<String, Value>,
     #[serde(skip)]
     english: String,

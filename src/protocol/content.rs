@@ -3,11 +3,11 @@
 //! `docs/reference/messages.md` has an example of each.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::SecretText;
 use crate::domain::checked::{Address, ClusterName, session};
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::{Incarnation, NodeId, Term};
@@ -112,6 +112,7 @@ pub use user::{Leave, Profile, Users};
 
 /// How far a session has read a room. Opaque to clients: they send it back as `content.after`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(untagged)]
 pub enum Position {
     /// Design `ring`: an entry is n only if all messages stamped 1 to n were delivered to the session.
@@ -123,7 +124,8 @@ pub enum Position {
 // ---------------------------------------------------------------- clients
 
 /// CLIENT_JOIN from a client. `sender_id` is the user name.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ClientJoin {
     /// Identifies the session across reconnects, and proves that it belongs to this client. Without a secret the session ends with its
     /// connection.
@@ -131,10 +133,10 @@ pub struct ClientJoin {
     pub secret: Option<Secret>,
     /// In designs with accounts: the password of the user's account, or one of its tokens.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub password: Option<String>,
+    pub password: Option<SecretText>,
     /// If `password` is an invitation: the password that the user has chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub new_password: Option<String>,
+    pub new_password: Option<SecretText>,
     /// `log_time` of the session's first [`Welcome`]. If a day of log time has passed and the server does not know the session, it answers
     /// SESSION_EXPIRED. Otherwise it could accept a message twice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -152,24 +154,9 @@ pub struct ClientJoin {
     pub profile: Option<Profile>,
 }
 
-/// Shows whether there are passwords, and hides their texts.
-impl fmt::Debug for ClientJoin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ClientJoin")
-            .field("secret", &self.secret)
-            .field("password", &self.password.as_ref().map(|_| "…"))
-            .field("new_password", &self.new_password.as_ref().map(|_| "…"))
-            .field("since", &self.since)
-            .field("connection", &self.connection)
-            .field("after", &self.after)
-            .field("profile", &self.profile)
-            .finish()
-    }
-}
-
 /// ACK of CLIENT_JOIN: the server, and the other servers that the client could use.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(Default))]
+#[cfg_attr(test, derive(Default, ts_rs::TS))]
 pub(crate) struct Welcome {
     /// The cluster's name.
     pub cluster: ClusterName,
@@ -212,6 +199,7 @@ pub(crate) struct Welcome {
 
 /// A server and where it can be reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ServerAddress {
     /// Its id.
     pub id: NodeId,
@@ -222,6 +210,7 @@ pub struct ServerAddress {
 /// DISCOVERY: requests and answers, over UDP and TCP. Servers also use it to tell each other their connected peers, so membership spreads
 /// from one peer to all.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum DiscoveryContent {
     /// A client looks for servers of a cluster.

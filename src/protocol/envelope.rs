@@ -400,10 +400,10 @@ impl<'de> Deserialize<'de> for Envelope {
         }
         let content = Raw { type_name, json: content.normal_for(type_name) };
         Ok(Self {
-            content,
             message_id,
             sender_id,
             room_id,
+            content,
             origin,
             vector_clock,
             session,

@@ -231,12 +231,14 @@ impl fmt::Debug for Event {
 
 /// The accounts whose names, roles or pictures have changed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ChangedPeople {
     pub(crate) changed: Vec<String>,
 }
 
 /// A type of notice that a client gets only if its CLIENT_JOIN accepts it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum OptIn {
     Update,

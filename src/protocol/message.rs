@@ -68,6 +68,8 @@ pub trait Body: Serialize {
 ///
 /// The diagram's `timestamp` relation (`*-- VectorClock`) is [`vector_clock`](Self::vector_clock).
 #[derive(Clone, Debug, PartialEq)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(concrete(C = Content), rename = "StoredChat"))]
+#[cfg_attr(test, ts(type = "QuotedMessage & { type: 'CHAT', message_id: string }"))]
 pub struct Message<C = Content> {
     /// Chosen by the sender. Together with the session it identifies duplicates. Answers repeat it.
     pub message_id: String,

@@ -197,7 +197,9 @@ impl PeerMessage {
             "DISCOVERY" => Self::Discovery(raw.read()?),
             "ERROR" => Self::Error(raw.read()?),
             other => {
-                return Err(Refusal::invalid(format!("the servers of this design send no {other}")));
+                return Err(Refusal::invalid(format!(
+                    "the servers of this design send no {other}"
+                )));
             }
         })
     }

@@ -36,6 +36,7 @@ use crate::domain::Index;
 
 /// What somebody has posted: a text, and what belongs to it.
 #[derive(Clone, Default)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 pub struct Post {
     source: String,
     /// `None` for plain words, as nearly all posts are.

@@ -18,6 +18,7 @@ use crate::domain::sentence::Sentence;
 
 /// Why a request was not carried out, or why a connection ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Refusal {
     /// What is wrong. It is stable.
     pub code: Code,

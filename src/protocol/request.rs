@@ -257,12 +257,10 @@ impl Phase {
     /// The phase of the requests with this `type`. It is checked first, whatever their content is.
     fn of(type_name: &str) -> Self {
         match type_name {
-            "CLIENT_JOIN" | "HELLO" | "MEMBERS" | "ERROR" => Self::BeforeJoin,
-            "MEMBER" | "ENROL" | "CERTIFICATE" | "SETTINGS" | "SITE" => Self::BeforeJoin,
-            "STATUS" | "DISCOVERY" | "AUDIT" | "FINISH_UPGRADE" | "IMPORT" | "RESOLVE" => {
-                Self::Always
-            }
-            "ACCOUNT" | "LOGIN" | "MAIL" | "PERSON" => Self::Always,
+            "CLIENT_JOIN" | "HELLO" | "MEMBERS" | "ERROR" | "MEMBER" | "ENROL" | "CERTIFICATE"
+            | "SETTINGS" | "SITE" => Self::BeforeJoin,
+            "STATUS" | "DISCOVERY" | "AUDIT" | "FINISH_UPGRADE" | "IMPORT" | "RESOLVE"
+            | "ACCOUNT" | "LOGIN" | "MAIL" | "PERSON" => Self::Always,
             _ => Self::InSession,
         }
     }

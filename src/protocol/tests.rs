@@ -1,5 +1,7 @@
 //! The protocol's pages match the program: each example is parsed and serialised again.
 
+mod typescript;
+
 use std::collections::BTreeSet;
 
 use serde::de::DeserializeOwned;

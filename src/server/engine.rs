@@ -131,7 +131,10 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     fn request(&mut self, core: &mut Core, request: Incoming) -> Handled {
         match &request.msg.content {
             Request::Heartbeat(_) => Ok(()),
-            Request::Users(asked) => core.answer_users(request, asked.clone(), |_| true, |_, _| {}),
+            Request::Users(asked) => {
+                core.answer_users(request, asked.clone(), |_| true, |_, _| {});
+                Ok(())
+            }
             _ => Err(self
                 .lack_for(core, request.msg.type_name())
                 .unwrap_or_else(|| request.out_of_place())),

@@ -310,7 +310,7 @@ impl Verified {
         if record.record_type() == RecordType::Members {
             match record.members_note() {
                 Some(MembersContent::Valid { members }) => {
-                    self.cluster_id = Some(members.cluster_id)
+                    self.cluster_id = Some(members.cluster_id);
                 }
                 Some(MembersContent::Disks { last, .. }) => self.reach = self.reach.max(last),
                 _ => {}

@@ -60,7 +60,7 @@ impl Network for Traced<'_> {
     fn send_event(&self, conn: ConnId, event: Message<Event>) -> usize {
         match self.tracer.who(conn) {
             client @ Who::Client(..) if self.tracer.shows_texts() => {
-                self.tracer.shown(client, &event.to_frame())
+                self.tracer.shown(client, &event.to_frame());
             }
             Who::Client(..) => {}
             // Only a server would read the name of the frame.

@@ -35,7 +35,7 @@ pub fn words(msg: &Envelope, user: Option<&str>) -> Words {
         // A faulty client may send its password as a text.
         (None, "CLIENT_JOIN") | (_, "LOGIN" | "MAIL") => {}
         (None, _) if msg.content.is_text() => {
-            words.say = format!("“{}”", shortened(msg.content.text()))
+            words.say = format!("“{}”", shortened(msg.content.text()));
         }
         (None, _) => {}
         (Some(json), "ERROR") => words.say = refusal(json),

@@ -40,7 +40,7 @@ pub(crate) fn log_in(
 ) -> Result<RawClient, String> {
     let mut client = RawClient::connect(cluster.address(index), Framing::Lines);
     let secret = Some(Secret::named(device));
-    let password = password.map(String::from);
+    let password = password.map(Into::into);
     let join = ClientJoin { secret, password, ..ClientJoin::default() };
     client.name = "alice".into();
     client.send(&client.message("CLIENT_JOIN", "hello").with_content(&join));

@@ -8,7 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use roundtable::client::{ChatClient, ClientEvent, ClientSettings, Password};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
+use roundtable::domain::SecretText;
 use roundtable::protocol::Envelope;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -225,7 +226,7 @@ fn names_that_only_their_case_told_apart_stay_apart() {
     };
     for (user, room) in [("Dana", "Ops"), ("dana", "ops")] {
         let (new_user, new_room) = (sample.converted(user), sample.converted(room));
-        let password = Some(Password::new(text(&named("accounts", user)["password"])));
+        let password = Some(SecretText::new(text(&named("accounts", user)["password"])));
         let client =
             ChatClient::new(ClientSettings { password, ..ClientSettings::new(new_user) }).unwrap();
         client.start_any(&[server.address.to_string()]).unwrap();

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use roundtable::protocol::Refusal;
 use roundtable::protocol::content::{Deletion, JoinRoom, Mode, ModeChange, Rule, SearchPage};
 use serde::Serialize;
 use serde_json::json;
@@ -80,7 +81,8 @@ fn a_user_finds_only_what_the_user_may_read_now() {
     for query in ["in:team", "in:nowhere", "in:alice+bob"] {
         ask(&mut eve, query, None);
         let answer = eve.wait_for("the answer", |msg| msg.message_id == "s");
-        assert!(format!("{answer:?}").contains("no room or person has the name"), "{query}");
+        let reason = answer.content.parse::<Refusal>().unwrap().reason;
+        assert!(reason.contains("no room or person has the name"), "{query}");
     }
     for query in ["#secret", "in:@alice", "two", "", "\" * - from:"] {
         assert_eq!(page(&mut eve, query, None), SearchPage::default(), "{query}");

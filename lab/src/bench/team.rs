@@ -225,7 +225,7 @@ pub(super) fn create_accounts<'a>(
     let verifier = verifier_of("not a secret", &Random::default(), &mut HashMemory::default());
     let mut links = Links::speaking(Dialect::Json, Some(tls))?;
     let names: Vec<Name> = users.filter_map(|user| user.parse().ok()).collect();
-    let login = NewLogin::Verifier(verifier);
+    let login = NewLogin::Verifier(verifier.into());
     let accounts = names.iter().cloned().map(|name| AccountContent::Add {
         name,
         role: Role::Member,

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use url::Url;
+
 use super::{Condition, NamedFinding};
 use crate::domain::input::address::TypedAddress;
 use crate::protocol::content::ClusterStatus;
@@ -61,9 +63,9 @@ pub(crate) fn unserved(address: &str, status: &ClusterStatus) -> NamedFinding {
 /// Proposes the address of the server of `status`. Only the operator knows the address of a proxy.
 pub(crate) fn remedy_for_unserved(status: &ClusterStatus) -> String {
     let own = status.servers.iter().find(|server| server.id == status.node);
-    let scheme = status.operation.chat_url.as_ref().and_then(|url| url.split_once("://"));
-    let url = match own.zip(scheme).filter(|_| !status.operation.has_proxy) {
-        Some((own, (scheme, _))) => format!("{scheme}://{}/", own.address),
+    let present = status.operation.chat_url.as_ref().and_then(|url| Url::parse(url).ok());
+    let url = match own.zip(present).filter(|_| !status.operation.has_proxy) {
+        Some((own, present)) => format!("{}://{}/", present.scheme(), own.address),
         None => "URL".into(),
     };
     format!(

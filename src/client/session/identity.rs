@@ -8,35 +8,12 @@
 //! Servers remember a session for a day after its last message. A forgotten session starts anew with another secret,
 //! which is derived from the first one. Messages that the servers may have accepted before are not sent again then.
 
-use std::fmt;
-
 use super::{Effects, Purpose, Session};
 use crate::client::change::Change;
 use crate::client::event::ClientEvent;
-use crate::domain::Secret;
+use crate::domain::{Secret, SecretText};
 use crate::protocol::content::{ClientJoin, Rename, Welcome};
 use crate::protocol::{Message, Refusal, Request};
-
-/// The user's password. Its `Debug` output hides it.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub struct Password(String);
-
-impl Password {
-    /// The password `text`.
-    pub fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Password(…)")
-    }
-}
 
 /// How far a session has come with the servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,9 +32,9 @@ pub(super) struct Identity {
     /// The first secret; later ones are derived from it.
     secret: Secret,
     pub(super) life: Life,
-    pub(super) password: Option<Password>,
+    pub(super) password: Option<SecretText>,
     /// The password that the user has chosen, if `password` is an invitation.
-    pub(super) new_password: Option<Password>,
+    pub(super) new_password: Option<SecretText>,
     /// Whether the session has logged in, so that the secret suffices.
     authenticated: bool,
 }
@@ -77,9 +54,7 @@ impl Identity {
     pub(super) fn introduce(&mut self) -> ClientJoin {
         self.life.connections += 1;
         let authenticated = self.authenticated;
-        let text = |password: &Option<Password>| {
-            password.as_ref().filter(|_| !authenticated).map(|password| password.0.clone())
-        };
+        let text = |password: &Option<SecretText>| password.clone().filter(|_| !authenticated);
         ClientJoin {
             secret: Some(match self.life.renewals {
                 0 => self.secret.clone(),
@@ -123,12 +98,12 @@ impl Identity {
 
 impl Session {
     /// Sets the password for the next connections.
-    pub fn set_password(&mut self, password: Option<Password>) {
+    pub fn set_password(&mut self, password: Option<SecretText>) {
         self.identity.password = password;
     }
 
     /// Sets the password that the user has chosen with an invitation.
-    pub(crate) fn set_new_password(&mut self, password: Option<Password>) {
+    pub(crate) fn set_new_password(&mut self, password: Option<SecretText>) {
         self.identity.new_password = password;
     }
 

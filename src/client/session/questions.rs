@@ -165,13 +165,13 @@ impl Session {
             }
             (_, Event::Status(status)) => step.events.push(ClientEvent::Status(status)),
             (Question::Since(room, since, _), Event::History(page)) => {
-                self.on_history(&page, room, Some(since), &mut step)
+                self.on_history(&page, room, Some(since), &mut step);
             }
             (Question::Last(room, _), Event::History(page)) => {
-                self.on_history(&page, room, None, &mut step)
+                self.on_history(&page, room, None, &mut step);
             }
             (_, Event::Stats(statistics)) => {
-                step.events.push(ClientEvent::Statistics(statistics.into()))
+                step.events.push(ClientEvent::Statistics(statistics.into()));
             }
             (_, Event::Accounts(Listed { accounts, next, restricted: names, .. })) => {
                 step.events.push(ClientEvent::Accounts(accounts));

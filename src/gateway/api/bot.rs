@@ -132,7 +132,7 @@ impl<'a> Client<'a> {
     /// Waits until this server knows all tokens, for one that it does not know. It refuses a login only after it has caught up.
     pub(super) fn await_accounts(&mut self, token: &Token) -> Result<(), ApiError> {
         self.conn.translate_into_lines(Arc::clone(&self.inbox) as _);
-        let join = ClientJoin { password: Some(token.reveal()), ..ClientJoin::default() };
+        let join = ClientJoin { password: Some(token.reveal().into()), ..ClientJoin::default() };
         let outcome = self.log_in(NOBODY, SessionRequest { join, ..SessionRequest::default() });
         self.log_out();
         match outcome {
@@ -256,8 +256,11 @@ impl Bot<'_, '_> {
 
     /// Its login as a visitor, with further `wishes`. Without a `secret`, the session is a new one.
     pub(super) fn login(&self, secret: Option<Secret>, wishes: Wishes) -> SessionRequest {
-        let join =
-            ClientJoin { secret, password: Some(self.token.reveal()), ..ClientJoin::default() };
+        let join = ClientJoin {
+            secret,
+            password: Some(self.token.reveal().into()),
+            ..ClientJoin::default()
+        };
         SessionRequest {
             join,
             wishes: Wishes { visits: true, ..wishes },

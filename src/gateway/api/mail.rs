@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use super::bot::new_id;
 use super::{Answer, ApiError, Call, Response};
+use crate::domain::SecretText;
 use crate::domain::Token;
 use crate::domain::ids::Name;
 use crate::protocol::Request;
 use crate::protocol::content::mail::{MailRequest, STOP_PATH};
-use crate::protocol::content::settings::Text;
 
 /// `rest` is the end of the path: a user name and a secret.
 pub(super) fn stop(call: &mut Call, rest: &str) -> Result<Answer, ApiError> {
@@ -21,7 +21,8 @@ pub(super) fn stop(call: &mut Call, rest: &str) -> Result<Answer, ApiError> {
         return Ok(Response::text(303, page.clone()).with_header("Location", &page).into());
     }
     let path = format!("{STOP_PATH}{name}/{secret}");
-    let (client, request) = (&mut *call.client, MailRequest::Stop { name, secret: Text(secret) });
+    let (client, request) =
+        (&mut *call.client, MailRequest::Stop { name, secret: SecretText(secret) });
     client.conn.translate_into_lines(Arc::clone(&client.inbox) as _);
     client.reopen();
     let answer = client.exchange(Request::Mail(request).with_id(new_id()));

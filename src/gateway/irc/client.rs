@@ -375,7 +375,7 @@ mod tests {
             });
             for json in &json {
                 one.translate(notice_in(json.as_bytes()).unwrap(), &mut |line| {
-                    single.extend([line, b"\n"].concat())
+                    single.extend([line, b"\n"].concat());
                 });
             }
             assert_eq!(String::from_utf8(together), String::from_utf8(single));

@@ -231,7 +231,8 @@ impl Session<'_> {
     ) -> Result<Result<bool, Refusal>, Halt> {
         self.link.open();
         let profile = Some(self.profile(user));
-        let join = ClientJoin { password, profile, ..ClientJoin::default() };
+        let join =
+            ClientJoin { password: password.map(Into::into), profile, ..ClientJoin::default() };
         let wishes = Wishes { accepts: NOTICES.into(), ..Wishes::default() };
         let login = SessionRequest { join, wishes, ..SessionRequest::default() };
         Ok(self.ask(Message::new(user, Request::ClientJoin(login.into())))?.map(|(answer, _)| {

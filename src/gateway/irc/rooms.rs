@@ -67,7 +67,8 @@ impl Session<'_> {
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let key = keys.next().map(str::to_string);
-            let join = JoinRoom { history: Some(0), key, ..JoinRoom::default() };
+            let join =
+                JoinRoom { history: Some(0), key: key.map(Into::into), ..JoinRoom::default() };
             if rooms.insert(room_id.clone()) && self.enter(&room_id, join, &entrant)? {
                 self.follow(&room_id, false)?;
             }

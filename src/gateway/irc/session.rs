@@ -129,7 +129,8 @@ impl<'a> Session<'a> {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         let is_whole = !is_too_long(line);
-        let (text, is_utf8) = decoded(&line[..line.len().min(LINE_BYTES_MAX)]);
+        let text = String::from_utf8_lossy(&line[..line.len().min(LINE_BYTES_MAX)]);
+        let is_utf8 = matches!(text, Cow::Borrowed(_));
         let line = Line::parse(text.trim_end_matches('\0'));
         let label = line.tag("label").filter(|_| self.capabilities.has("labeled-response"));
         if is_whole && line.command.is_empty() {
@@ -149,7 +150,7 @@ impl<'a> Session<'a> {
         } else if is_utf8 {
             self.carry_out(&line)
         } else {
-            self.carry_out_latin1(&line)
+            self.carry_out_garbled(&line)
         };
         self.finish(label);
         if done == Err(Halt::Ended) { done } else { self.catch_up() }
@@ -157,12 +158,12 @@ impl<'a> Session<'a> {
 
     /// A line that is not UTF-8 is refused, so that the user can say it again. But clients send some lines only once, by themselves, and
     /// would wait in vain: those are carried out.
-    fn carry_out_latin1(&mut self, line: &Line) -> Result<(), Halt> {
+    fn carry_out_garbled(&mut self, line: &Line) -> Result<(), Halt> {
         let command = word(&line.command);
         if self.is_registered() && !matches!(command, "PART" | "PING" | "PONG" | "QUIT") {
             return Err(self.fail(command, "INVALID_UTF8", "", "Only UTF-8 is accepted"));
         }
-        let text = "This line was read as Latin-1; set your client to UTF-8";
+        let text = "This line is not UTF-8, so some characters are lost; set your client to UTF-8";
         self.add(format_args!(":{} WARN {command} INVALID_UTF8 :{text}", self.names.server));
         self.carry_out(line)
     }
@@ -459,14 +460,6 @@ fn check_indexes(request: &Request) -> Result<(), Refusal> {
     let checked =
         indexes.iter().flatten().try_for_each(|index| check_numbers(index.to_string().as_bytes()));
     checked.map_err(|fault| Refusal::invalid(fault.to_string()))
-}
-
-/// The text of `line`, and whether it is UTF-8. Otherwise it is read as Latin-1.
-fn decoded(line: &[u8]) -> (Cow<'_, str>, bool) {
-    match str::from_utf8(line) {
-        Ok(text) => (text.into(), true),
-        Err(_) => (line.iter().copied().map(char::from).collect(), false),
-    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "answers have a deadline")]

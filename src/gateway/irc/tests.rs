@@ -115,7 +115,8 @@ fn lines_that_are_too_long_or_no_text_are_refused() {
         b"CAP REQ labeled-response\nNICK al\nUSER al * * :Al\nCAP END\n@label=a PRIVMSG #a :\xff\nQUIT :Tsch\xfcs\n",
     );
     assert!(all.contains("\n@label=a :n1.test FAIL PRIVMSG INVALID_UTF8 :"), "{all}");
-    assert!(all.ends_with("\nERROR :Closing link: Tschüs\r\n"), "{all}");
+    assert!(all.ends_with("\nERROR :Closing link: Tsch\u{fffd}s\r\n"), "{all}");
+    assert!(all.contains(" WARN QUIT INVALID_UTF8 :This line is not UTF-8"), "{all}");
 }
 
 #[test]
@@ -126,7 +127,7 @@ fn no_refusal_leaves_a_registration_hanging() {
         (b"NICK al\nUSER al 0 * :J\xf6rg".into(), " 001 al "),
         (b"NICK al\nUSER j\xf6rg 0 * :Al".into(), " 001 al "),
         (b"PASS gr\xfcn\nNICK al\nUSER al 0 * :Al".into(), " 001 al "),
-        (b"NICK j\xf6rg\nUSER al 0 * :Al".into(), " 432 * jörg "),
+        (b"NICK j\xf6rg\nUSER al 0 * :Al".into(), " 432 * j\u{fffd}rg "),
         (b"CAP REQ :\xff".into(), " CAP * NAK "),
         (b"NICK al\nUSER al 0 * :".into(), "ERROR :Registration failed: USER needs"),
         (b"NICK al\nAUTHENTICATE PLAIN\nUSER al 0 * :Al".into(), " 906 "),

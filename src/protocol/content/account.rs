@@ -4,13 +4,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::TokenId;
 use crate::domain::ids::Name;
+use crate::domain::{SecretText, TokenId};
 
 /// ACCOUNT: a request of an admin or an operator, and its answer. A change is also an entry of the log.
 ///
 /// It never contains a password or a token, only what recognises them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum AccountContent {
     /// Lists accounts by name.
@@ -95,6 +96,7 @@ pub enum AccountContent {
 
 /// A change of a room's access list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub enum AccessChange {
     /// Everybody may read the room.
@@ -115,16 +117,18 @@ pub enum AccessChange {
 
 /// How the owner of an account logs in after an operator's change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub enum NewLogin {
     /// With the password that has this hash, an Argon2id string.
-    Verifier(String),
+    Verifier(SecretText),
     /// With an invitation: a token that works once, to choose a password.
     Invitation(NewToken),
 }
 
 /// A token to be added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct NewToken {
     /// Its id.
     pub id: TokenId,
@@ -135,6 +139,7 @@ pub struct NewToken {
 
 /// An account in the answer to a `list`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct AccountStatus {
     /// The user name.
     pub name: String,
@@ -153,6 +158,7 @@ pub struct AccountStatus {
 
 /// A token in [`AccountStatus`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct TokenStatus {
     /// Its id.
     pub id: TokenId,
@@ -179,6 +185,7 @@ pub struct TokenStatus {
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case", parse_err_ty = String, parse_err_fn = unknown_role)]
 pub enum Role {

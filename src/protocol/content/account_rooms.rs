@@ -9,6 +9,7 @@ use crate::protocol::Message;
 
 /// What an account wants to be told of a room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub enum Notify {
     /// Each message.
@@ -22,6 +23,7 @@ pub enum Notify {
 
 /// FOLLOW.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Follow {
     /// Default: as before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -33,6 +35,7 @@ pub struct Follow {
 
 /// ROOMS, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct RoomList {
     /// The rooms and conversations, by name.
     pub rooms: Vec<ListedRoom>,
@@ -43,6 +46,7 @@ pub(crate) struct RoomList {
 
 /// A room in a [`RoomList`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct ListedRoom {
@@ -55,48 +59,48 @@ pub(crate) struct ListedRoom {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
     /// The site without which nobody here can write in it now.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) waits_for: Option<String>,
     /// The number of its members, online or not.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub members: u64,
     /// Whether each new account becomes a member.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub default: bool,
     /// Whether it is on the account's list.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub followed: bool,
     /// What the account wants to be told.
     pub notify: Notify,
     /// The number of unread messages, without replies.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub unread: u64,
     /// The index after which they begin, if there are any.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub read_index: Option<Index>,
     /// The number of unread mentions and invitations.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub mentions: u64,
     /// The threads with unread replies.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub threads: Vec<UnreadThread>,
     /// The time of its last message, in milliseconds since 1970.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_ms: Option<u64>,
     /// The index of its last entry. A READ up to this index marks all that this answer counts.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) last_index: Option<Index>,
     /// Whether only invited accounts may read it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub private: bool,
     /// Whether it is a conversation of three or more.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub group: bool,
     /// Who may write: `invited` or `nobody`. Absent if all readers may.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writers: Option<String>,
     /// Whether the account moderates it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moderates: bool,
     /// Whether it moderates the room, but may not make it private, public or archived.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -107,7 +111,7 @@ pub(crate) struct ListedRoom {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) marked: bool,
     /// The invited accounts: for a group, and in the answer about one room.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invited: Vec<String>,
     /// In the answer about one room: the members who write while it is read-only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -116,7 +120,7 @@ pub(crate) struct ListedRoom {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) as_admin: bool,
     /// Why the account may not write there, and who can help.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) no_writing: Option<String>,
     /// The number of restricted guests among its members.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -125,6 +129,7 @@ pub(crate) struct ListedRoom {
 
 /// A thread in a [`ListedRoom`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct UnreadThread {
     /// The index of its root.
     pub index: Index,
@@ -134,6 +139,7 @@ pub(crate) struct UnreadThread {
 
 /// READ_THREAD.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ReadThread {
     /// The index of the root.
     pub index: Index,
@@ -143,6 +149,7 @@ pub struct ReadThread {
 
 /// INBOX from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct InboxRequest {
     /// Only items before this index: `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -151,6 +158,7 @@ pub(crate) struct InboxRequest {
 
 /// INBOX, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct InboxPage {
     /// The newest first.
     pub items: Vec<InboxItem>,
@@ -161,6 +169,7 @@ pub(crate) struct InboxPage {
 
 /// Something that concerns an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct InboxItem {
     /// The index of the message or the invitation.
     pub index: Index,
@@ -192,6 +201,7 @@ pub(crate) struct InboxItem {
 
 /// Why an [`InboxItem`] concerns an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Reason {
     /// The message mentions it.
@@ -204,6 +214,7 @@ pub(crate) enum Reason {
 
 /// CREATE.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Create {
     /// The accounts besides that of the sender.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -212,6 +223,7 @@ pub struct Create {
 
 /// INVITE.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Invite {
     /// The account.
     pub user: Name,

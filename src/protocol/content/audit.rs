@@ -12,6 +12,7 @@ use crate::domain::Index;
 
 /// AUDIT from an admin or an operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct AuditRequest {
     /// `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,6 +30,7 @@ pub(crate) struct AuditRequest {
 
 /// AUDIT, the answer: the newest record first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct AuditPage {
     pub(crate) records: Vec<Record>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -37,6 +39,7 @@ pub(crate) struct AuditPage {
 
 /// One act. It never has a text that a user has written.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "AuditRecord"))]
 #[serde(default)]
 pub(crate) struct Record {
     /// The index of its entry.
@@ -44,22 +47,22 @@ pub(crate) struct Record {
     /// The log time, in milliseconds since 1970. In the entry of [`Act::ConfirmedTime`], the time that the operator has seen.
     pub(crate) ms: u64,
     /// The user who has acted; empty for an operator.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) by: String,
     /// A phrase in which `{user}` and `{room}` stand for the fields of these names.
     pub(crate) act: String,
     /// The key of each [`Act`] in the phrase. Empty before the rules of version 0.9.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) keys: Vec<String>,
     /// The other values in the phrase, by name. Empty before the rules of version 0.9.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) values: BTreeMap<String, String>,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) user: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) room: String,
     /// The number of messages that retention has deleted.
-    #[serde(skip_serializing_if = "super::is_zero")]
+    #[serde(default, skip_serializing_if = "super::is_zero")]
     pub(crate) deleted: u64,
 }
 

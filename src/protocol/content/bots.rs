@@ -22,45 +22,49 @@ pub(crate) const BUILT_IN_COMMANDS: &str = "access also away call commands delet
 /// The time of a message in milliseconds since 1970, and how many earlier messages of its room have the same time. Unlike the time alone,
 /// this identifies the message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Moment(pub(crate) u64, pub(crate) u64);
 
 /// RESOLVE with a room: asks which message has this moment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct MomentRequest {
     pub(crate) moment: Moment,
 }
 
 /// The answer. The message may be deleted.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Located {
     pub(crate) index: Index,
 }
 
 /// What a program cannot work out from a message alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Context {
     pub(crate) moment: Moment,
     /// For a reply: the moment of its root.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) root: Option<Moment>,
     /// Whether the sender is a bot.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_bot: bool,
     /// The users that it mentions, also by their display names, and `channel` and `here`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) mentions: Vec<String>,
     /// The named groups that it mentions.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) groups: Vec<String>,
     /// Each display name after an `@`, as it was typed, with its user unless several have that name.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) display_names: BTreeMap<String, Option<String>>,
     /// What the message quotes, as one line for this reader.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quotation: Option<String>,
     /// See [`Panel::source`](super::controls::Panel::source).
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) source: Option<String>,
 }
 
@@ -160,6 +164,7 @@ pub(crate) enum Deliverer {
 
 /// A slash command that an admin has given to a bot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct BotCommand {
     pub(crate) bot: String,
     /// What the command does, for the list of suggestions.
@@ -172,12 +177,14 @@ pub(crate) type BotCommands = BTreeMap<String, BotCommand>;
 
 /// COMMAND.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum CommandStep {
     /// From a person.
     Run {
         name: String,
         #[serde(default)]
+        #[cfg_attr(test, ts(as = "Option<_>", optional))]
         text: String,
     },
     /// From a person.

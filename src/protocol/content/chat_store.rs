@@ -6,12 +6,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::Profile;
 use super::status::is_zero;
-use crate::domain::{ChainHead, Term, TokenId};
+use crate::domain::{ChainHead, SecretText, Term, TokenId};
 use crate::protocol::Message;
 
 /// DELETE. From a client, and in the log: the client's own message to delete, or any message of a room that it moderates. To members: the message
 /// that was deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Deletion {
     /// The `message_id` of the message.
     pub target: String,
@@ -26,9 +27,11 @@ pub struct Deletion {
 
 /// HISTORY from a client: asks for the messages of a room or a conversation since a time, page by page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct HistoryRequest {
     /// The earliest time, in milliseconds since 1970, by the clocks of the servers.
     #[serde(default)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub since: u64,
     /// Only messages after this index: `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,6 +46,7 @@ pub(crate) struct HistoryRequest {
 
 /// HISTORY, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct HistoryPage {
     /// CHATs in order, in the form that members receive.
     pub messages: Vec<Message>,
@@ -56,6 +60,7 @@ pub struct HistoryPage {
 
 /// Where the stored history of a room starts, if its beginning was discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct HistoryStart {
     /// The index of the last discarded message of the room.
     pub after: u64,
@@ -65,6 +70,7 @@ pub struct HistoryStart {
 
 /// STATS, the answer: counts of stored data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Statistics {
     /// Messages in all rooms, without deleted ones.
     pub messages: u64,
@@ -85,6 +91,7 @@ pub struct Statistics {
 
 /// One room in [`Statistics`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RoomStatistics {
     /// The room's name.
     pub room_id: String,
@@ -128,7 +135,7 @@ pub struct Registration {
     /// The hash of the password that the user has chosen, if the session used an invitation. Up to version 0.1: of the first password
     /// under a name, which created an account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub verifier: Option<String>,
+    pub verifier: Option<SecretText>,
     /// The session has logged in to its user's account.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(alias = "token_hash", deserialize_with = "is_authenticated")]

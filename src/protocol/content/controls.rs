@@ -26,37 +26,40 @@ pub(crate) const PANEL_BYTES_MAX: usize = 32 * 1024;
 
 /// A button, a menu if it has options, or a link if it has an address. Labels are plain text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Control {
     /// Slack's `action_id`.
     pub(crate) id: String,
     /// Slack's `block_id`.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) group: String,
     pub(crate) label: String,
     /// For a menu: the value of the option that is shown at first.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) value: String,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) options: Vec<MenuOption>,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) url: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) style: Option<Style>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) confirm: Option<Confirmation>,
     /// The line of the text that has its label, counted from 0.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) line: Option<u32>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct MenuOption {
     pub(crate) label: String,
     pub(crate) value: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Style {
     Primary,
@@ -65,6 +68,7 @@ pub(crate) enum Style {
 
 /// The question that a client asks before it sends a click.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Confirmation {
     pub(crate) title: String,
@@ -73,7 +77,7 @@ pub(crate) struct Confirmation {
     /// The labels of the two answers.
     pub(crate) yes: String,
     pub(crate) no: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) style: Option<Style>,
 }
 
@@ -122,6 +126,7 @@ impl Control {
 
 /// What the servers store for a message with controls.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Panel {
     pub(crate) controls: Vec<Control>,
     /// The JSON of the message that a Slack bot has sent. Bots make the next version of a message from its blocks.
@@ -185,6 +190,7 @@ impl Panel {
 
 /// EDIT. It is [`Edit`](super::Edit) with the new controls of the message. Without a panel, the message loses its controls.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Revision {
     pub(crate) index: Index,
     pub(crate) text: String,
@@ -200,6 +206,7 @@ pub(crate) struct Revision {
 
 /// The use of a button or a menu.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Click {
     /// The index of the message.
     pub(crate) index: Index,
@@ -212,6 +219,7 @@ pub(crate) struct Click {
 
 /// Names a control as the person has seen it. So a click never triggers a value that an edit has put there since.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Choice {
     pub(crate) id: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -5,9 +5,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{NodeId, TokenId};
+use crate::domain::{NodeId, SecretText, TokenId};
 
-/// ENROL, the requests and their answers. It has no `Debug`, because of the secrets.
+/// ENROL, the requests and their answers.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum Enrolment {
@@ -19,12 +19,12 @@ pub(crate) enum Enrolment {
     Issued,
     /// A machine uses a token. It may repeat that with the same random `attempt`.
     Redeem {
-        token: String,
+        token: SecretText,
         attempt: String,
         server: NodeId,
     },
     Admitted {
-        key: String,
+        key: SecretText,
         settings: Shared,
     },
 }

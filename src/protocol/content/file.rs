@@ -9,6 +9,7 @@ use crate::domain::{Index, NodeId};
 
 /// UPLOAD from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Upload {
     /// The name of the file: any text, and never a path on a server.
     pub name: String,
@@ -27,6 +28,7 @@ pub struct Upload {
 
 /// A file of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct SharedFile {
     /// Its number.
     pub file: Index,
@@ -40,6 +42,7 @@ pub struct SharedFile {
 
 /// DOWNLOAD and CANCEL_UPLOAD.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct FileNumber {
     /// The number of the file.
     pub file: Index,
@@ -47,6 +50,7 @@ pub(crate) struct FileNumber {
 
 /// The answer to UPLOAD and DOWNLOAD.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct FilePath {
     /// The number of the file.
     pub file: Index,

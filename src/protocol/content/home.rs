@@ -19,6 +19,7 @@ pub(crate) type Groups = BTreeMap<String, BTreeSet<String>>;
 
 /// PIN.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Pin {
     pub(crate) index: Index,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -27,6 +28,7 @@ pub(crate) struct Pin {
 
 /// MARK.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[expect(clippy::struct_field_names, reason = "the name on the wire")]
 pub(crate) struct Mark {
     pub(crate) mark: Marking,
@@ -39,6 +41,7 @@ pub(crate) struct Mark {
 
 /// What a [`Mark`] says. Only its account sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Marking {
     Saved,
@@ -51,29 +54,31 @@ pub(crate) enum Marking {
 
 /// What an account shows of itself, besides its names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Card {
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) status: String,
     /// When the status ends, in milliseconds since 1970. Only a card on its way to a client has this field.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) status_until: u64,
     /// The number of a file, or 0.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) photo: Index,
     /// It gets no notifications before this time, in milliseconds since 1970.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) quiet_until: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quiet_hours: Option<QuietHours>,
     /// In place of `quiet_hours`.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quiet_week: Option<Box<QuietWeek>>,
 }
 
 /// PROFILE: the parts of a [`Card`] that change, and the languages and sections, which only the account itself sees.
 /// An empty text, 0, and hours that end as they begin remove a part.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct CardChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) status: Option<String>,
@@ -103,6 +108,7 @@ impl CardChange {}
 
 /// TEAM.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum TeamChange {
     Name {
@@ -178,6 +184,7 @@ impl TeamChange {
 
 /// An invitation for many.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct OpenInvitation {
     /// In milliseconds of log time.
     pub(crate) expires_ms: u64,
@@ -190,12 +197,14 @@ pub(crate) struct OpenInvitation {
 
 /// HOME from a client.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct HomeRequest {
     /// The root of a thread in the room of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<Index>,
     /// A message in that room, by one of its two numbers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(type = "Partial<Link>"))]
     pub(crate) link: Option<Link>,
     /// Asks for the team's emoji, too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -204,6 +213,7 @@ pub(crate) struct HomeRequest {
 
 /// The index of a message at this site, and its stamp, which is the same at all sites. 0 is unknown.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Link {
     pub(crate) index: Index,
@@ -212,64 +222,65 @@ pub(crate) struct Link {
 
 /// HOME, the answer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct HomeAnswer {
     pub(crate) team: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team_language: String,
     /// The path of the team's logo, relative to the page.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) logo: String,
     /// The file of each of the team's emoji.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) emoji: BTreeMap<String, Index>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) groups: Groups,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) meeting: String,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) commands: BotCommands,
     /// Whether the account has never read a message here.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_new: bool,
     pub(crate) card: Card,
     /// The language that the account has chosen, or an empty text. Absent unless all servers can store one.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) language: Option<String>,
     /// That of its browser, or an empty text. Absent while the chat does not store it.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) browser_language: Option<String>,
     /// The sections of the account's sidebar, in their order. Absent unless all servers can store them, and the end of a status.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) sections: Option<Vec<Section>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) saved: Vec<Index>,
     /// Whether the account follows the thread of the request.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follows: bool,
     /// The message of the request. Absent where a link needs no stamp.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link: Option<Link>,
     /// For an admin.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) invitations: BTreeMap<TokenId, OpenInvitation>,
     /// For an admin: whether another person has an account, or an invitation for many is open.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_invited: bool,
     /// For an admin: whether anything was imported.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_imported: bool,
     /// Always true. The manual of 0.9 tells clients to check it before they [quote](super::quotation).
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_quotations: bool,
     /// For an account: whether previews of links are turned on. Absent unless this server can fetch them.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_previews: Option<bool>,
     /// Always true. The manual of 0.9 tells clients to check it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_rules_0_9: bool,
     /// For an admin.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) upgrade: Option<Box<super::upgrade::UpgradeStatus>>,
 }

@@ -8,6 +8,7 @@ use super::{ClusterStatus, PushStatus};
 
 /// One limit of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Limit {
     /// The current usage: a count, or bytes if the name ends in `_bytes`.
     pub now: u64,

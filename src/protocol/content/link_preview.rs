@@ -24,6 +24,7 @@ const WWW: &str = "www.";
 
 /// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct LinkPreview {
     /// The link, exactly as the text has it. It may begin with `www.` in place of a scheme.
     pub(crate) url: String,
@@ -87,6 +88,7 @@ pub(crate) fn address_of(link: &str) -> String {
 
 /// `LINK_PREVIEW` from a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct PreviewRequest {
     pub(crate) url: String,
     /// Asks for this piece of the picture that the server has just fetched for `url`. The first one is 0.
@@ -96,15 +98,16 @@ pub(crate) struct PreviewRequest {
 
 /// `LINK_PREVIEW`, the answer. It is empty if the link has no card, or the piece is gone.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct PreviewAnswer {
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) preview: Option<LinkPreview>,
     /// The number of pieces of its picture.
-    #[serde(skip_serializing_if = "super::is_zero")]
+    #[serde(default, skip_serializing_if = "super::is_zero")]
     pub(crate) pieces: u64,
     /// The piece that was asked for, in Base64.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) piece: Option<String>,
 }
 

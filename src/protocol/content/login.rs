@@ -1,13 +1,14 @@
-//! Contents about single sign-on and the second factor. Those with secrets have no `Debug`.
+//! Contents about single sign-on and the second factor.
 
 use serde::{Deserialize, Serialize};
 
 use super::{ClientJoin, Wishes};
 use crate::domain::ids::Name;
-use crate::domain::{Secret, Token, TokenId};
+use crate::domain::{Secret, SecretText, Token, TokenId};
 
 /// LOGIN: what a client asks of the identity provider, through any server, before its CLIENT_JOIN.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum SignOn {
     /// Asks where to send the browser. The state, the nonce and the PKCE verifier follow from `secret`, so no server remembers anything.
@@ -17,19 +18,19 @@ pub(crate) enum SignOn {
         secret: Secret,
         redirect: String,
         state: String,
-        code: String,
+        code: SecretText,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         device: String,
         /// An existing account that the subject gets, and its invitation or a token from ACCOUNT `link`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        link: Option<(Name, String)>,
+        link: Option<(Name, SecretText)>,
         /// The name for a new account. It counts only if the provider has no usable one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
     },
     /// Exchanges an access token of the provider for a token that expires with it.
     Jwt {
-        jwt: String,
+        jwt: SecretText,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
     },
@@ -50,6 +51,7 @@ impl SignOn {
 
 /// LOGIN: a request about how an account logs in.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum LoginRequest {
     /// Asks how an account logs in. Only an admin may name another one than its own.
@@ -57,7 +59,7 @@ pub(crate) enum LoginRequest {
     /// Asks for the key and the QR code of a new second factor. It needs no login.
     Qr { name: Name, secret: FactorSecret },
     /// Asks for the display name of the account that has the invitation `token`. It needs no login.
-    Invited { name: Name, token: String },
+    Invited { name: Name, token: SecretText },
     /// Adds a token for IRC or the terminal to the client's account.
     Token { token: TokenId, device: String },
     /// Sets whether the account must have a second factor.
@@ -65,9 +67,9 @@ pub(crate) enum LoginRequest {
     /// Removes the second factor.
     Reset { name: Name },
     /// At the former site of an account: asks for the code with which the browser that has `token` follows. It needs no login.
-    Depart { name: Name, token: String },
+    Depart { name: Name, token: SecretText },
     /// At the new site: exchanges that code for the login with a new `token`. It needs no login.
-    Arrive { code: String, token: TokenId },
+    Arrive { code: SecretText, token: TokenId },
 }
 
 /// The release whose meaning an operator has given to old tokens. Only old logs and snapshots have it.
@@ -83,10 +85,11 @@ pub(crate) enum Meaning {
 
 /// CLIENT_JOIN, beside the password: the second factor.
 #[derive(Clone, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SecondFactor {
     /// A code of the present one, or a recovery code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) code: Option<String>,
+    pub(crate) code: Option<SecretText>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) new_factor: Option<NewFactor>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -95,15 +98,17 @@ pub(crate) struct SecondFactor {
 
 /// A second factor that the client has drawn.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct NewFactor {
     pub(crate) secret: FactorSecret,
     /// Proves that the app has the secret.
-    pub(crate) code: String,
-    pub(crate) recovery: Vec<String>,
+    pub(crate) code: SecretText,
+    pub(crate) recovery: Vec<SecretText>,
 }
 
 /// What an authenticator app shares with the servers: 40 hexadecimal digits on the wire.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 pub(crate) struct FactorSecret(#[serde(with = "hex")] pub(crate) [u8; 20]);
 
 impl std::fmt::Debug for FactorSecret {
@@ -116,6 +121,7 @@ impl std::fmt::Debug for FactorSecret {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 // Its name in the flag.
 #[derive(strum::Display, strum::EnumString)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub(crate) enum Passwords {
@@ -159,6 +165,7 @@ impl RefusedSignOn {
 
 /// All of CLIENT_JOIN: three groups of fields in one object.
 #[derive(Clone, Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SessionRequest {
     #[serde(flatten)]
     pub(crate) join: ClientJoin,
@@ -170,6 +177,7 @@ pub(crate) struct SessionRequest {
 
 /// LOGIN, the answer.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum LoginAnswer {
     /// How an account logs in.
@@ -184,8 +192,8 @@ pub(crate) enum LoginAnswer {
     },
     /// A second factor for an authenticator app. Each of the `rows` of its QR code is a text of `0` and `1`.
     Qr {
-        key: String,
-        url: String,
+        key: SecretText,
+        url: SecretText,
         rows: Vec<String>,
     },
     /// The display name of the account that an invitation is for.
@@ -199,15 +207,15 @@ pub(crate) enum LoginAnswer {
     },
     Granted {
         name: String,
-        token: String,
+        token: SecretText,
     },
     /// The `code` takes a login to another site. `key` encrypts the page's drafts.
     Departed {
-        code: String,
-        key: String,
+        code: SecretText,
+        key: SecretText,
     },
     Arrived {
-        key: String,
+        key: SecretText,
         logged_in: bool,
     },
     /// The change is made.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::settings::Text;
+use crate::domain::SecretText;
 use crate::domain::email::Email;
 use crate::domain::ids::Name;
 use crate::protocol::Message;
@@ -15,6 +15,7 @@ pub(crate) const STOP_PATH: &str = "/mail/stop/";
 
 /// A request. The last four need no login.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum MailRequest {
     /// Sets the own address, and asks for the mail that confirms it.
@@ -44,37 +45,39 @@ pub(crate) enum MailRequest {
     },
     Confirm {
         name: Name,
-        secret: Text,
+        secret: SecretText,
     },
     Stop {
         name: Name,
-        secret: Text,
+        secret: SecretText,
     },
 }
 
 /// The answer to each. Without a login it has only `offered`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct MailAnswer {
     /// Whether this chat sends mail.
     pub(crate) offered: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) own: Option<OwnAddress>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) messages: Vec<Message>,
     /// Whether a mail to that account has yet to be handed to the mail server.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) queued: bool,
     /// Whether the own address is confirmed, but loses that with the next new password or linked sign-on.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unproven: bool,
     /// For an admin: why the invitation was refused or given up.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) refusal: Option<String>,
 }
 
 /// An address as its owner sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct OwnAddress {
     pub(crate) email: Email,
     pub(crate) confirmed: bool,
@@ -132,7 +135,7 @@ impl fmt::Display for SmtpServer {
 pub(crate) struct MailSettings {
     pub(crate) server: SmtpServer,
     /// The user and the password.
-    pub(crate) login: Option<(String, Text)>,
+    pub(crate) login: Option<(String, SecretText)>,
     pub(crate) from: Email,
     /// How long a message stays unread before it causes a mail.
     pub(crate) after: Duration,

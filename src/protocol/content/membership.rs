@@ -8,6 +8,7 @@ use crate::domain::Index;
 
 /// ROOM. What is absent stays as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct RoomChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) title: Option<String>,
@@ -29,6 +30,7 @@ pub(crate) struct RoomChange {
 
 /// DIRECTORY and ROSTER from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Listing {
     /// A text that a name must contain, in any case.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -40,13 +42,16 @@ pub(crate) struct Listing {
 
 /// PRESENCE from a client: the people whom it shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Watched {
     #[serde(default)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub(crate) names: Vec<String>,
 }
 
 /// PRESENCE, the answer and the notice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Hints {
     /// Each with the text of its AWAY, which may be empty.
     pub(crate) online: BTreeMap<String, String>,
@@ -58,6 +63,7 @@ pub(crate) struct Hints {
 
 /// RESUME from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Resume {
     /// The client has all entries of its rooms up to this index.
     pub(crate) after: Index,
@@ -65,6 +71,7 @@ pub(crate) struct Resume {
 
 /// RESUME, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Resumed {
     /// The rooms whose entries the client is sent.
     pub(crate) rooms: Vec<String>,

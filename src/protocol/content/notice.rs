@@ -13,6 +13,7 @@ use crate::protocol::Refusal;
 
 /// A `room` is written like `#plans` or `@bob`. `ends_repeat` says that the message has repeated until now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "key", rename_all = "snake_case")]
 pub(crate) enum Notice {
     /// A scheduled message was refused. `reason` and `values` are those of the refusal's [text](crate::domain::sentence).
@@ -20,6 +21,7 @@ pub(crate) enum Notice {
         room: String,
         reason: String,
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[cfg_attr(test, ts(type = "Record<string, string | number>"))]
         values: BTreeMap<String, Value>,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         ends_repeat: bool,

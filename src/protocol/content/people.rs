@@ -8,6 +8,7 @@ use crate::domain::ids::Name;
 
 /// PERSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Naming {
     /// The account. Default: that of the sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -18,6 +19,7 @@ pub(crate) struct Naming {
 
 /// PEOPLE from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct PeopleRequest {
     /// Asks for these accounts only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,6 +31,7 @@ pub(crate) struct PeopleRequest {
 
 /// PEOPLE, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct People {
     /// The accounts, by name.
     pub people: Vec<Person>,
@@ -45,36 +48,38 @@ pub struct People {
 
 /// An account in [`People`]. A guest is told only the two names, and whether it is a bot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Person {
     /// The user name.
     pub name: String,
     /// The display name; empty if there is none. Several accounts may have the same.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
     /// What its owner is doing.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) status: String,
     /// What it may do.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// Whether it is a guest that knows only the rooms to which it was invited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restricted: bool,
     /// Whether logins are refused.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
     /// Whether only programs use it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) bot: bool,
     /// Whether it has a connection.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub online: bool,
 }
 
 /// ACCOUNT of a client about its own logins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum OwnLogin {
     /// Asks for the name and the role of the account.
@@ -100,6 +105,7 @@ pub(crate) enum OwnLogin {
 
 /// The answer to [`OwnLogin::Devices`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename = "devices")]
 pub(crate) struct Devices {
     /// The lasting logins.
@@ -108,6 +114,7 @@ pub(crate) struct Devices {
 
 /// A lasting login.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[expect(clippy::struct_field_names, reason = "the name on the wire")]
 pub(crate) struct Device {
     /// The id of its token.

@@ -27,6 +27,7 @@ pub(crate) struct TimedStatus {
 
 /// A heading in the sidebar of one account.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Section {
     /// Chosen by the client that has added the section.
     pub(crate) id: String,
@@ -40,6 +41,7 @@ pub(crate) struct Section {
 
 /// A change of the section `id`. It names only what changes, so two devices do not overwrite each other's changes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SectionChange {
     pub(crate) id: String,
     #[serde(flatten)]
@@ -47,6 +49,7 @@ pub(crate) struct SectionChange {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum SectionAction {
     /// Appends the section, unless it exists.
@@ -62,6 +65,7 @@ pub(crate) enum SectionAction {
     /// Moves the section in front of the section `before`, or to the end if there is no such section.
     Move {
         #[serde(default)]
+        #[cfg_attr(test, ts(as = "Option<_>", optional))]
         before: String,
     },
     /// Its rooms return to their usual headings.

@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, SecretText};
 
 /// The longest address in a [`Subscription`], in bytes.
 const ADDRESS_BYTES_MAX: usize = 2048;
 
 /// PUSH.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Push {
     /// Asks for the public key with which browsers subscribe, and the answer.
@@ -30,13 +31,14 @@ pub enum Push {
 
 /// How a browser is reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Subscription {
     /// Its address at the push service.
     pub endpoint: String,
     /// Its public key, in base64url.
     pub p256dh: String,
     /// Its secret, in base64url.
-    pub auth: String,
+    pub auth: SecretText,
     /// The address of the chat, which the push service gets as the sender's contact. Some services need one.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub origin: String,

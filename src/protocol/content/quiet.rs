@@ -7,6 +7,7 @@ use super::repeat::{DAY_MINUTES, ZONE_BYTES_MAX};
 
 /// The part of each day without notifications, in minutes after the local midnight. It may end on the next day.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct QuietHours {
     pub(crate) from: u16,
@@ -17,6 +18,7 @@ pub(crate) struct QuietHours {
 
 /// Quiet hours for each day from Monday to Sunday. They are apart from [`QuietHours`], which a released client would misread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct QuietWeek {
     /// `from` and `to` of each day. `[0, 1440]` is the whole day.
     ///

@@ -25,6 +25,7 @@ pub(crate) const FORWARDED: &str = "(forwarded message)";
 ///
 /// The time and the stamp only say where to look. The fingerprint decides, so a number that is used again never leads to another message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(try_from = "String", into = "String")]
 pub(crate) struct Reference {
     pub(crate) room_id: String,
@@ -78,18 +79,19 @@ impl From<Reference> for String {
 
 /// QUOTATION from a client. It has exactly one of the first three fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct QuotationRequest {
     /// The index of a message in the room of the request, which the client wants to quote.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) message: Option<Index>,
     /// The index of a message in the room of the request, whose quotation the client wants to show.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quoted_by: Option<Index>,
     /// The reference in a draft or a timer.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) reference: Option<Reference>,
     /// The room or conversation in which the client wants to post the quotation.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) readers_of: Option<String>,
 }
 
@@ -103,20 +105,22 @@ impl QuotationRequest {
 
 /// QUOTATION, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Quotation {
     /// The quoted message, then the message which that one quotes, and so on.
     pub(crate) quoted: Vec<Quoted>,
     /// The reference to the first message, if that is shown.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) reference: Option<Reference>,
     /// Whether some readers of [`QuotationRequest::readers_of`] may not read the first message.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_outsiders: bool,
 }
 
 /// What one reader gets of a quoted message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub(crate) enum Quoted {
     Shown {
@@ -134,6 +138,7 @@ pub(crate) enum Quoted {
 
 /// The fields of a CHAT that a quotation needs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct QuotedMessage {
     pub(crate) room_id: String,
     pub(crate) seq: Index,

@@ -9,6 +9,7 @@ use crate::protocol::{Message, Post, Request};
 
 /// The request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ReachRequest {
     pub(crate) mentions_in: Post,
 }
@@ -25,6 +26,7 @@ impl ReachRequest {
 
 /// The answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct Reach {
     /// The users who are mentioned by name or through a group, and `channel` or `here`.
@@ -34,6 +36,7 @@ pub(crate) struct Reach {
 
 /// A mention that does not notify all that it seems to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Missed {
     /// The user name, the group, or the word as it was typed, without the `@`. Empty for the rest of a long text.
     pub(crate) mention: String,
@@ -44,6 +47,7 @@ pub(crate) struct Missed {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Why {
     Unknown,

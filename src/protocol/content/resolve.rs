@@ -11,6 +11,7 @@ use crate::protocol::{Post, Request};
 
 /// What a text names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Sought {
     Room,
@@ -21,6 +22,7 @@ pub(crate) enum Sought {
 
 /// What counts if a text is the title of one room and the id of another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Prefer {
     /// For what a person types.
@@ -34,10 +36,12 @@ pub(crate) enum Prefer {
 
 /// RESOLVE from a client or an operator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Resolve {
     pub(crate) of: Sought,
     pub(crate) names: Vec<String>,
     #[serde(default)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub(crate) prefer: Prefer,
 }
 
@@ -50,6 +54,7 @@ impl Resolve {
 
 /// RESOLVE, the answer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Resolved {
     /// One for each name.
     pub(crate) found: Vec<Meaning>,
@@ -72,6 +77,7 @@ impl Resolved {
 
 /// What one text means.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Meaning {
     /// The ids of the rooms that fit, or the user names.
     pub(crate) ids: Vec<String>,
@@ -99,6 +105,7 @@ pub(crate) fn only(name: &str, mut ids: Vec<String>) -> Result<Option<String>, S
 
 /// RESOLVE from a client. It has no tag: its fields say what it asks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(untagged, try_from = "ResolveFields")]
 pub(crate) enum ResolveRequest {
     Mentions(ReachRequest),

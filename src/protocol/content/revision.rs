@@ -20,6 +20,7 @@ pub struct Edit {
 
 /// REACT.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct React {
     /// The index of the message.
     pub index: Index,
@@ -32,6 +33,7 @@ pub struct React {
 
 /// The users who have reacted to a message with one emoji.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Reaction {
     /// The emoji.
     pub emoji: String,
@@ -41,43 +43,44 @@ pub struct Reaction {
 
 /// UPDATE: the details of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Update {
     /// If it is a reply: the index of the root of its thread.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<Index>,
     /// The number of replies to it.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub replies: u64,
     /// The first users who have replied.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repliers: Vec<String>,
     /// When the last reply was sent, in milliseconds since 1970.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_reply_ms: Option<u64>,
     /// When it was last edited, in milliseconds since 1970.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edited_ms: Option<u64>,
     /// When it was written, if it has reached this site over a second later.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) written_ms: Option<u64>,
     /// Its reactions, the oldest first.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reactions: Vec<Reaction>,
     /// Its files.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<SharedFile>,
     /// Its buttons and menus.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) controls: Vec<Control>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_preview: Option<Box<LinkPreview>>,
     /// Whether it was deleted.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,
     /// Whether it was imported from another chat. It is no news then.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub imported: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) pinned: bool,
@@ -85,18 +88,19 @@ pub struct Update {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) in_room: bool,
     /// After an edit: the current content of the CHAT.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Post>,
     /// The change that the client is told of.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
     /// Only for a client that has asked for it.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) context: Option<Box<Context>>,
 }
 
 /// A change of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "UpdateCause"))]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
     /// Its sender has edited it.
@@ -123,6 +127,7 @@ pub enum Cause {
 
 /// THREAD from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ThreadRequest {
     /// The index of the root, or of one of its replies.
     pub index: Index,
@@ -133,6 +138,7 @@ pub(crate) struct ThreadRequest {
 
 /// TYPING.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Typing {
     /// The root of the thread in which the user is typing.
     #[serde(default, skip_serializing_if = "Option::is_none")]

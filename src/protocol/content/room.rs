@@ -5,18 +5,19 @@
 use serde::{Deserialize, Serialize};
 
 use super::{HistoryStart, Position, Rule};
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, SecretText};
 
 /// JOIN_ROOM from a client.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct JoinRoom {
     /// How many recent messages to send first; 50 when left out, 0 for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<u32>,
     /// The key of the room, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<String>,
+    pub key: Option<SecretText>,
     /// Resume after this position instead: every message since then, without gap or repeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Position>,
@@ -27,6 +28,7 @@ pub struct JoinRoom {
 
 /// ACK of JOIN_ROOM.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Joined {
     /// How many messages of the history follow before the live ones.
     pub history: u32,
@@ -54,14 +56,17 @@ pub(crate) const TOPIC_BYTES_MAX: usize = 1000;
 
 /// TOPIC: sets the topic of a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct TopicChange {
     /// The new topic. An empty text removes it.
     #[serde(default)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub text: String,
 }
 
 /// The topic of a room, in [`Joined`] and [`RoomStatus`](super::RoomStatus).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Topic {
     /// The text.
     pub text: String,
@@ -73,6 +78,7 @@ pub struct Topic {
 
 /// MODE: changes the rules of a room. Only its moderators may do this.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Mode {
     /// The change.
     pub change: ModeChange,
@@ -80,6 +86,7 @@ pub struct Mode {
 
 /// A change of the rules of a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub enum ModeChange {
     /// Makes this user a moderator of the room.
@@ -99,6 +106,7 @@ pub enum ModeChange {
 /// KICK: removes a user from a room, with all sessions. The user may join again. If only invited users may join, because the room is
 /// private or has the rule [`Rule::InviteOnly`], the user needs another invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Kick {
     /// The user.
     pub user: Name,
@@ -109,6 +117,7 @@ pub struct Kick {
 
 /// AWAY: the user is absent, or is back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Away {
     /// Why, or until when. An empty text means that the user is back.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -125,11 +134,13 @@ pub struct ReadMarker {
 
 /// READ with the index of the last message that was read. It extends [`ReadMarker`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct ReadPosition {
     /// The timestamp of that message, in milliseconds since 1970. It decides only if there is no index.
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub(crate) until: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) up_to: Option<Index>,
 }
 
@@ -141,7 +152,7 @@ pub(crate) struct Entrance {
     pub unused_at: Option<u64>,
     /// The [key](JoinRoom::key) that the user gave.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<String>,
+    pub key: Option<SecretText>,
 }
 
 /// RENAME as a log entry. Clients receive it as a [`Rename`].
@@ -155,6 +166,7 @@ pub(crate) struct NewName {
 
 /// RENAME: a guest takes another name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Rename {
     /// The new name.
     pub name: Name,

@@ -9,6 +9,7 @@ pub(crate) const RULE_BYTES_MAX: usize = 100;
 
 /// A rule of a room. Without any, every user may join and write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub enum Rule {
     /// Only [invited](Self::Invited) users may join.

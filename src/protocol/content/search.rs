@@ -6,6 +6,7 @@ use crate::protocol::Message;
 
 /// SEARCH from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SearchRequest {
     /// What the user has typed: words, "phrases", `-word`, `from:`, `in:`, `before:` and `after:`.
     pub query: String,
@@ -31,6 +32,7 @@ pub(crate) struct SearchRequest {
 
 /// SEARCH, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct SearchPage {
     /// CHATs as in a [`HistoryPage`](super::HistoryPage), but the exact hits first, and in each group the newest first.
     pub messages: Vec<Message>,

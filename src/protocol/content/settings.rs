@@ -1,11 +1,10 @@
 //! SETTINGS: what is equal on all servers of a chat. A setting has the name of its flag, and its value is the flag's text.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{ClusterId, Index, NodeId};
+use crate::domain::{ClusterId, Index, NodeId, SecretText};
 
 /// The value that turns a setting off, whatever a machine has.
 pub(crate) const NONE: &str = "none";
@@ -46,17 +45,7 @@ pub(crate) fn is_chat_wide_flag(name: &str) -> bool {
     name == "chat-url" || is_of_stores(name)
 }
 
-/// A value, which may be a secret.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Text(pub(crate) String);
-
-impl fmt::Debug for Text {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Text(secret)")
-    }
-}
-
-pub(crate) type Values = BTreeMap<String, Text>;
+pub(crate) type Values = BTreeMap<String, SecretText>;
 
 /// Those of `values` whose names are `wanted`.
 pub(crate) fn part_of(values: &Values, wanted: fn(&str) -> bool) -> Values {
@@ -68,7 +57,7 @@ pub(crate) fn part_of(values: &Values, wanted: fn(&str) -> bool) -> Values {
 #[serde(default)]
 pub(crate) struct SettingsRequest {
     /// `None` leaves a setting to the machines again.
-    pub(crate) values: BTreeMap<String, Option<Text>>,
+    pub(crate) values: BTreeMap<String, Option<SecretText>>,
     /// Whether the change is only checked.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) check: bool,
@@ -147,11 +136,14 @@ pub(crate) struct Report {
 
 impl Report {
     /// The settings that are disabled since this chat was restored from `original`.
-    pub(crate) fn inherited_from(&self, original: ClusterId) -> BTreeMap<String, Option<Text>> {
+    pub(crate) fn inherited_from(
+        &self,
+        original: ClusterId,
+    ) -> BTreeMap<String, Option<SecretText>> {
         let rows = self.rows.iter().filter(|row| is_of_one_chat(&row.name));
         rows.filter_map(|row| {
             let (value, _) = row.waits.clone().filter(|(_, chat)| *chat == original)?;
-            Some((row.name.clone(), Some(Text(value))))
+            Some((row.name.clone(), Some(SecretText(value))))
         })
         .collect()
     }

@@ -16,7 +16,7 @@ use crate::protocol::Cause;
 /// STATUS: a snapshot of the cluster as one server sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")] // See `limits`.
-#[cfg_attr(test, derive(Default))]
+#[cfg_attr(test, derive(Default, ts_rs::TS))]
 pub struct ClusterStatus {
     /// The answering server.
     pub node: NodeId,
@@ -47,12 +47,15 @@ pub struct ClusterStatus {
     pub hidden_rooms: Option<u64>,
     /// How far this server has applied the log, in the designs with one order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub storage: Option<StorageStatus>,
     /// The source of the messages' timestamps; absent if no time server is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub time: Option<TimeState>,
     /// The state of the replicated log; absent in the design `ring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub order: Option<OrderStatus>,
     /// Why the log cannot be written now, in the operating system's words; absent if it can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -68,18 +71,22 @@ pub struct ClusterStatus {
     pub syncs: u64,
     /// How late its heartbeats were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub heartbeat_lateness: Option<Lateness>,
     /// How long the longest steps took. During a step, every other thread that needs the node waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub longest_step: Option<Lateness>,
     /// How often the leader or its term changed since the first leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_changes: Option<u64>,
     /// Counts of password checks; absent in designs without accounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub logins: Option<LoginStatus>,
     /// How people log in; absent if only with passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(skip))]
     pub(crate) sign_on: Option<super::login::SignOnStatus>,
     /// When the certificate that browsers see expires, in milliseconds since 1970; absent without a public one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -94,6 +101,7 @@ pub struct ClusterStatus {
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
     pub limits: Limits,
     #[serde(default, skip_serializing_if = "Operation::is_empty")]
+    #[cfg_attr(test, ts(type = "Partial<OldestVersion>"))]
     pub(crate) operation: Operation,
     /// The number of shared files that this server lacks.
     #[serde(skip)]
@@ -149,6 +157,7 @@ pub struct LoginStatus {
 
 /// STATUS, the request. Without content it asks for the first rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct StatusRequest {
     /// Asks for what follows: [`ClusterStatus::next`] of the previous answer. STATS uses it in the same way.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -202,6 +211,7 @@ impl fmt::Display for TimeState {
 
 /// A server in [`ClusterStatus`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ServerStatus {
     /// Its id.
     pub id: NodeId,
@@ -218,6 +228,7 @@ pub struct ServerStatus {
 
 /// A failure detector's verdict on a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "lowercase")]
 pub enum Liveness {
     /// Heard within half its timeout.
@@ -230,6 +241,7 @@ pub enum Liveness {
 
 /// A room in [`ClusterStatus`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RoomStatus {
     /// The room's name.
     pub room_id: String,
@@ -246,6 +258,7 @@ pub struct RoomStatus {
     pub messages: u64,
     /// The first messages in its hold-back queue (design `ring`).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(skip))]
     pub held_back: Vec<HeldBack>,
     /// How many messages of the answering server's clients wait for their acknowledgement; absent if none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -271,12 +284,14 @@ pub(in crate::protocol) fn is_zero(count: &u64) -> bool {
 
 /// The notice STATUS: the parts of [`ClusterStatus`] that a page follows.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ServersChanged {
     pub(crate) operation: OldestVersion,
     pub(crate) servers: Vec<ServerStatus>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct OldestVersion {
     pub(crate) oldest_version: String,
 }

@@ -14,6 +14,7 @@ const TEXT_BYTES_MAX: usize = 16_000;
 const TIMES: std::ops::Range<u64> = 1_000_000_000_000..4_102_444_800_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Timer {
     /// Its owner chooses it.
     pub(crate) id: String,
@@ -45,6 +46,7 @@ pub(crate) struct Timer {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Purpose {
     #[default]
@@ -53,6 +55,7 @@ pub(crate) enum Purpose {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum TimerRequest {
     /// A message goes to the room of the request.
@@ -64,6 +67,7 @@ pub(crate) enum TimerRequest {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         text: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(type = "Partial<Repeat>"))]
         repeat: Option<Box<Repeat>>,
     },
     Cancel {
@@ -78,12 +82,14 @@ pub(crate) enum TimerRequest {
 
 /// The answer to [`TimerRequest::Times`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct NextTimes {
     pub(crate) times: Vec<u64>,
 }
 
 /// The answer to [`TimerRequest::List`], the earliest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct TimerList {
     pub(crate) timers: Vec<Timer>,
 }

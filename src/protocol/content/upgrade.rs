@@ -7,21 +7,22 @@ use crate::domain::sentence::Sentence;
 
 /// A server runs a version whose rules are not in force yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 pub(crate) struct UpgradeStatus {
     /// Such as `0.9`.
     pub(crate) version: String,
     /// When the trial ends by itself, in milliseconds since 1970. `None` until all servers run this version.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) until_ms: Option<u64>,
     /// Whether that time has come, but a jump of the clock is not confirmed.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) waits_for_clock: bool,
     /// Why the upgrade cannot be finished here and now, as an English sentence.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) obstacle: Option<String>,
     /// The same in a form that the page can translate.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) obstacle_text: Option<Sentence>,
     /// The features that need the new rules.
     pub(crate) held_back: Vec<String>,

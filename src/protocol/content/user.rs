@@ -10,21 +10,22 @@ use crate::protocol::OptIn;
 /// What a server reads of CLIENT_JOIN beside [`ClientJoin`](super::ClientJoin): [`Accepts`], and the other fields.
 /// A field of the wrong type counts as absent.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct Wishes {
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
     pub(crate) accepts: Vec<OptIn>,
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) visits: bool,
     /// Whether the client acts on changes. A history then has them also for the messages that it sends in their present state.
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) all_changes: bool,
     /// Whether each message of an answer has an UPDATE with its [context](super::bots::Context).
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) context: bool,
     /// Whether the notice PEOPLE names the accounts that have changed, and comes only for those that the client knows.
-    #[serde(deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) changed_people: bool,
 }
 
@@ -43,6 +44,7 @@ fn or_default<'de, D: Deserializer<'de>, T: DeserializeOwned + Default>(
 
 /// How a user wants to be shown to others. It proves nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Profile {
     /// The user's name, with capital letters.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -92,6 +94,7 @@ impl Profile {
 
 /// JOIN_ROOM, the notice to members: who has come.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Entrant {
     /// Whether the user has logged in to an account.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -106,6 +109,7 @@ const REASON_BYTES_MAX: usize = 500;
 
 /// LEAVE_ROOM and CLIENT_LEAVE: why a user leaves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Leave {
     /// The reason, for people.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -124,17 +128,20 @@ impl Leave {
 
 /// HEARTBEAT from a client. Without content, or with `false`, it is a sign of life.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ClientHeartbeat {
     /// The ACK comes after everything that was committed when the request arrived.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub latest: bool,
     /// It stands beside `latest`, and is decoded by itself, so that a faulty one is only ignored.
     #[serde(flatten, skip_deserializing)]
+    #[cfg_attr(test, ts(skip))]
     pub screen: Option<Screen>,
 }
 
 /// USERS, the request: asks who is connected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct UsersRequest {
     /// Asks for these users only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -155,6 +162,7 @@ pub(crate) struct UsersRequest {
 
 /// USERS, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Users {
     /// The connected users, by name.
     pub users: Vec<UserStatus>,
@@ -170,6 +178,7 @@ pub struct Users {
 
 /// A user in [`Users`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct UserStatus {
     /// The name.
     pub name: String,
@@ -191,12 +200,14 @@ pub struct UserStatus {
 
 /// What a page shows. Earlier servers ignore it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Screen {
     pub(crate) shows: Box<str>,
     #[serde(default)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub(crate) hidden: bool,
     /// The other rooms whose messages the page wants at once. With this list it asks for the rest in batches.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) awaits: Option<Box<[Box<str>]>>,
 }
 

@@ -23,9 +23,11 @@ pub(crate) const PREFIX: &str = "/hooks/";
 
 /// What the servers keep beside the id of a webhook's token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Webhook {
     pub(crate) room: Name,
     #[serde(with = "hex")]
+    #[cfg_attr(test, ts(type = "string"))]
     pub(crate) salt: [u8; 16],
 }
 
@@ -39,6 +41,7 @@ impl Webhook {
 
 /// A webhook as an admin sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct WebhookStatus {
     pub(crate) name: String,
     pub(crate) room: Name,
@@ -48,6 +51,7 @@ pub(crate) struct WebhookStatus {
 
 /// [`AccountContent::Listed`], with the webhooks of these accounts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename = "listed")]
 pub(crate) struct Listed {
     pub(crate) accounts: Vec<AccountStatus>,

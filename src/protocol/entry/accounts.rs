@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::domain::ids::Name;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::provider::{Identity, Subject};
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, SecretText, TokenId};
 use crate::protocol::content::bots::Delivery;
 use crate::protocol::content::home::Card;
 use crate::protocol::content::login::{FactorSecret, Meaning};
@@ -50,6 +50,7 @@ pub(crate) struct Factor {
 
 /// An ACCOUNT entry. That of a lasting login names its device, and that of a webhook its room.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct AccountEntry {
     #[serde(flatten)]
     pub(crate) change: AccountContent,
@@ -126,7 +127,7 @@ pub(crate) enum Source {
 pub struct Account {
     /// The hash that a password is checked against; absent while an invitation waits to be used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub verifier: Option<String>,
+    pub verifier: Option<SecretText>,
     /// The index of the entry that created it. Later messages under this name belong to the account.
     pub since: Index,
     /// What it may do. Accounts of version 0.1 are members.
@@ -217,6 +218,7 @@ pub(crate) struct Keys(pub(crate) Arc<VecDeque<(KeyedId, Index, u64)>>);
 
 /// The answer to `OwnLogin::Own`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename = "own")]
 pub(crate) struct Own {
     pub(crate) name: Name,
@@ -225,6 +227,7 @@ pub(crate) struct Own {
 
 /// The request for a `token` with which the account can be linked to the identity provider, within the next minutes.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum LinkRequest {
     Link { token: TokenId },

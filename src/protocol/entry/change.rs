@@ -126,7 +126,6 @@ pub(crate) enum Fallback {
 
 impl Change {
     /// Decodes `entry`.
-    #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
     #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn of(entry: &Message) -> Self {
         use Fallback::{OfAccount, OfAnybody, OfOperator, OfSession, OfUser, Refused, Skipped};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::SecretText;
 use crate::domain::{ClusterId, Index, NodeId};
-use crate::protocol::content::settings::Text;
 
 /// ENROL as an entry. Tokens and attempts are hashed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub(crate) struct Choice {
     /// The time in milliseconds, but greater than that of the choice which it replaces.
     pub(crate) stamp: u64,
     /// `None` if it is left to the machines.
-    pub(crate) text: Option<Text>,
+    pub(crate) text: Option<SecretText>,
     /// The only cluster for which it counts. A restored chat has another id, and so leaves the places of its original alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) of: Option<ClusterId>,

@@ -9,7 +9,7 @@ use crate::domain::sentence::{Sentence, text};
 
 /// `content.code` of an ERROR; on the wire in SCREAMING_SNAKE_CASE. Each code has its own remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, EnumString, IntoStaticStr)]
-#[cfg_attr(test, derive(strum::EnumIter))]
+#[cfg_attr(test, derive(strum::EnumIter, ts_rs::TS), ts(rename_all = "SCREAMING_SNAKE_CASE"))]
 #[serde(from = "String")]
 #[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Code {
@@ -113,6 +113,7 @@ pub enum Code {
     OldCopy,
     /// A code of a later version, or one that a client or a gateway makes itself.
     #[strum(default)]
+    #[cfg_attr(test, ts(skip))]
     Other(String),
 }
 
@@ -198,7 +199,7 @@ impl fmt::Display for Code {
 
 /// What has led to a refusal, or what a server waits for, where the code alone does not say what to do next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(strum::EnumIter))]
+#[cfg_attr(test, derive(strum::EnumIter, ts_rs::TS))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Cause {
     /// The accounts or members were changed after the `position` of the request.

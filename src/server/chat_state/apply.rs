@@ -55,7 +55,7 @@ impl ReplicatedStorage {
 
     /// [Applies](Self::apply_among) the next entry outside a server, where nobody is online.
     pub fn apply_entry(&mut self, entry: &Entry) -> Effect {
-        self.apply_among(&entry.clone().into(), |_| BTreeSet::new())
+        self.apply_among(&entry.clone(), |_| BTreeSet::new())
     }
 
     /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and

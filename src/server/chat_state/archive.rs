@@ -277,7 +277,7 @@ impl Archivist<'_> {
     /// The message at `seq`, unless it shows nothing.
     pub(crate) fn message_at(self, room_id: &str, seq: Index) -> Option<ArchivedMessage> {
         let read = || {
-            let msg = self.0.messages.message(room_id, seq)?.filter(|it| it.is_chat());
+            let msg = self.0.messages.message(room_id, seq)?.filter(Message::is_chat);
             self.message(room_id, seq, msg.as_ref())
         };
         self.0.messages.cache().patiently(read).unwrap_or_default()

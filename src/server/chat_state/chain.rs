@@ -121,7 +121,7 @@ mod tests {
 
     fn head_after(mut chain: Chain, entries: &[Message]) -> Option<[u8; 16]> {
         (1..).zip(entries).for_each(|(index, entry)| {
-            chain.add(index, entry, entry.record_type() == RecordType::Noop)
+            chain.add(index, entry, entry.record_type() == RecordType::Noop);
         });
         chain.head(0).map(|head| head.hash)
     }

@@ -118,7 +118,7 @@ impl<'a> Overview<'a> {
             Item::Change { seq, .. } => self.0.messages.details(room_id, seq)?.cause,
         };
         let found = self.0.messages.message(room_id, item.about())?;
-        let Some(said) = found.filter(|said| said.is_chat()) else { return Ok(None) };
+        let Some(said) = found.filter(Message::is_chat) else { return Ok(None) };
         let mut msg = Box::new(as_shown(&said));
         if !matches!(cause, None | Some(Cause::Edit)) {
             msg.content = Post::default().into();

@@ -159,7 +159,7 @@ impl Imports {
         key: PostKey,
     ) -> Read<Option<Index>> {
         let Some((room_id, index)) = self.find(messages, source, key)? else { return Ok(None) };
-        Ok(messages.message(room_id, index)?.filter(|msg| msg.is_chat()).map(|_| index))
+        Ok(messages.message(room_id, index)?.filter(Message::is_chat).map(|_| index))
     }
 
     /// The messages and tombstones of all parts of that post.

@@ -10,8 +10,9 @@ use super::retention::{Retentions, end_by_setting};
 use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
 use crate::domain::Index;
+use crate::domain::SecretText;
 use crate::protocol::content::audit::Act;
-use crate::protocol::content::settings::{Text, is_secret};
+use crate::protocol::content::settings::is_secret;
 pub(crate) use crate::protocol::entry::settings::{Choice, Choices, SettingsEntry, SiteLogins};
 
 /// See the module.
@@ -56,12 +57,12 @@ impl ChatSettings {
                 Some(_) if is_secret(&name) => {
                     Act::ChangedSecretSetting.with(&[("setting", &name)])
                 }
-                Some(Text(text)) => {
+                Some(SecretText(text)) => {
                     Act::ChangedSetting.with(&[("setting", &name), ("value", &text)])
                 }
             };
             trail.note(act);
-            if let (Some(Text(value)), None) = (&choice.text, choice.of) {
+            if let (Some(SecretText(value)), None) = (&choice.text, choice.of) {
                 end_by_setting(&mut self.retentions, &name, value);
             }
             self.choices.insert(name, choice);
@@ -80,7 +81,7 @@ mod tests {
         let (mut settings, mut now) = (ChatSettings::default(), Now::default());
         let mut change = |version, text: &str| {
             (now.rules, now.index) = (if now.index > 0 { V0_5 } else { now.rules }, now.index + 1);
-            let choice = Choice { stamp: now.index, text: Some(Text(text.into())), of: None };
+            let choice = Choice { stamp: now.index, text: Some(SecretText(text.into())), of: None };
             let entry = SettingsEntry { version, choices: [("retain".into(), choice)].into() };
             settings.change(&mut Trail::default(), now, entry)
         };
@@ -88,6 +89,6 @@ mod tests {
         assert_eq!(change(0, "1d"), refused, "before the migration");
         assert_eq!([change(0, "1d"), change(0, "1d")], [Effect::Noted, Effect::Duplicate]);
         assert_eq!([change(2, "9d"), change(0, "1d")], [Effect::Noted, refused]);
-        assert_eq!(settings.choices["retain"].text, Some(Text("9d".into())));
+        assert_eq!(settings.choices["retain"].text, Some(SecretText("9d".into())));
     }
 }

@@ -219,7 +219,7 @@ fn only_who_said_a_message_deletes_it() {
 
 /// CLIENT_JOIN of `alice` with a correct password.
 fn login(seq: Index, session: &str, verifier: Option<&str>) -> Entry {
-    let verifier = verifier.map(str::to_string);
+    let verifier = verifier.map(Into::into);
     let registration =
         Registration { since: 5, verifier, authenticated: true, ..Registration::default() };
     let mut msg = entry(seq, RecordType::ClientJoin, session, "", 5).with_content(&registration);

@@ -52,7 +52,7 @@ impl Core {
         let plan = self.await_plan(request, PlanJob::Veto(intent))?;
         let Some(reason) = plan.and_then(|plan| plan.veto) else { return Ok(()) };
         let error = Refusal::no_change(reason);
-        Err(error.because(Cause::StillRuns).into())
+        Err(error.because(Cause::StillRuns))
     }
 
     /// Takes a queued job, and forgets the jobs of closed connections.

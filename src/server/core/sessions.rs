@@ -136,7 +136,7 @@ impl Core {
             (_, Some(_)) => Refusal::wrong_password(),
             (_, None) => Refusal::password_needed(&msg.sender_id),
         };
-        Err(error.into())
+        Err(error)
     }
 
     /// Gives `session` of the client that joins with `msg` its name, unless another client uses it, and makes this server the
@@ -153,7 +153,7 @@ impl Core {
             // Both servers have reached the greatest epoch. Accepting the session here too would leave it on two
             // servers.
             let later = self.presence.get(session).map(|info| info.node.to_string());
-            return Err(Refusal::session_moved(later.unwrap_or_default()).into());
+            return Err(Refusal::session_moved(later.unwrap_or_default()));
         }
         let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
         self.presence.set_profile(session, profile.map(Arc::new));
@@ -167,11 +167,11 @@ impl Core {
         let Incoming { session, user, .. } = request;
         let known = self.presence.get(session);
         if known.is_some_and(|info| info.user != user) {
-            return Err(Refusal::invalid("this session belongs to another user name").into());
+            return Err(Refusal::invalid("this session belongs to another user name"));
         }
         if let Some(later) = known.filter(|info| info.is_after(connection)) {
             // The client has since moved on. The network was slow, or this server was suspended.
-            return Err(Refusal::session_moved(&later.node).into());
+            return Err(Refusal::session_moved(&later.node));
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use crate::protocol::{Event, Frame, Message};
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::status::first_page;
-use crate::server::core::{Core, Handled, Incoming};
+use crate::server::core::{Core, Incoming};
 use crate::server::step::Step;
 
 /// The most users in one answer. Others wait while it is made.
@@ -28,7 +28,7 @@ impl Core {
         asked: UsersRequest,
         may_know: impl Fn(&str) -> bool,
         complete: impl Fn(&Self, &mut UserStatus),
-    ) -> Handled {
+    ) {
         let Incoming { conn, session, user, step, .. } = request;
         let UsersRequest { names, after, watch, former, profile } = asked;
         if let Some(profile) = profile.filter(|profile| profile.is_valid_for(user)) {
@@ -66,7 +66,6 @@ impl Core {
         let told = users.users.iter().map(|user| 1 + user.rooms.len()).sum();
         request.reply(self, Event::Users(users));
         self.charge_told(conn, told, step);
-        Ok(())
     }
 
     /// Changes how the user of `session` is shown. The client pays for the notices.

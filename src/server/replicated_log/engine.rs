@@ -49,7 +49,7 @@ impl Engine for LogEngine {
     fn admit(&mut self, core: &mut Core, request: Incoming, join: &ClientJoin) -> Handled<bool> {
         let Incoming { session, msg, step, .. } = request;
         if has_outlived_token(&self.storage, session, step) {
-            return Err(Refusal::session_expired().into());
+            return Err(Refusal::session_expired());
         }
         if let refusal @ Err(_) = sites::must_be_at_home(self, request) {
             // A server that lags may not know yet that the account has moved here.
@@ -103,7 +103,7 @@ impl Engine for LogEngine {
         {
             return Err(if self.waits_for_end_of_trial(core) {
                 let refusal = Refusal::no_change(ON_TRIAL);
-                refusal.because(Cause::NeedsUpgrade).into()
+                refusal.because(Cause::NeedsUpgrade)
             } else {
                 not_ready("the server is starting")
             });
@@ -117,7 +117,6 @@ impl Engine for LogEngine {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
     fn lack_for(&self, _: &Core, _: &str) -> Option<Refusal> {
         None
     }
@@ -126,6 +125,7 @@ impl Engine for LogEngine {
         PeerMessage::of_log(envelope)
     }
 
+    #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
     fn peer_message(&mut self, core: &mut Core, peer: FromPeer) -> Result<bool, Refusal> {
         use PeerMessage as P;
         let FromPeer { from, msg, step } = peer;
@@ -171,7 +171,7 @@ impl Engine for LogEngine {
                 if beat.has_leader {
                     self.upkeep.cut_off.hear_of_leader(core, step);
                 }
-                if let Some(report) = beat.service.clone() {
+                if let Some(report) = beat.service {
                     self.upkeep.service.note(from, report, step.now);
                 }
 

@@ -37,8 +37,7 @@ impl Ring {
             Some(Position::Sequence(_)) => {
                 return Err(Refusal::invalid(
                     "content.after is a position from a cluster with another design",
-                )
-                .into());
+                ));
             }
         };
         let gap = self.gap_to(core, request, after, join.accept_gap)?;
@@ -139,7 +138,7 @@ impl Ring {
             let count = all.timestamps.len();
             if count > GAP_MAX {
                 let reason = format!("content.after has {count} unknown servers");
-                return Err(Refusal::invalid(reason).into());
+                return Err(Refusal::invalid(reason));
             }
             return Ok(Some(missing));
         }

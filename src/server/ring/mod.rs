@@ -137,7 +137,7 @@ impl Engine for Ring {
 
     fn publish(&mut self, core: &mut Core, sent: ChatRequest) -> Handled<usize> {
         if partners(sent.chats[0].room_id).is_some() {
-            return Err(core.unsupported("private messages").into());
+            return Err(core.unsupported("private messages"));
         }
         Ok(self.stamp_chats(core, sent))
     }
@@ -154,7 +154,7 @@ impl Engine for Ring {
             PeerMessage::MetadataUpdate(_) if self.candidates.is_on_its_own() => {}
             PeerMessage::MetadataUpdate(_) => self.handle_metadata(core, msg, step),
             PeerMessage::Chat(post) => {
-                self.handle_peer_chat(core, from, &msg.carrying(post.clone().into()), step)
+                self.handle_peer_chat(core, from, &msg.carrying(post.clone().into()), step);
             }
             PeerMessage::Sync(content) => match content.clone() {
                 SyncContent::Presence { after, sessions, more } => {

@@ -96,17 +96,17 @@ impl ServerNode {
             return Ok(&chats[..1]);
         }
         check_name("room name", room_id)?;
-        Err(Refusal::not_a_member(room_id).into())
+        Err(Refusal::not_a_member(room_id))
     }
 }
 
 /// Refuses `chat` if the server cannot store messages, or if only a server may send its text.
 fn check_chat(chat: &Chat, step: &Step) -> Handled {
     if let Some(reason) = step.log.fault() {
-        return Err(Refusal::storage_full(reason).into());
+        return Err(Refusal::storage_full(reason));
     }
     if is_topic(chat) {
-        return Err(Refusal::invalid("only a TOPIC sets the topic").into());
+        return Err(Refusal::invalid("only a TOPIC sets the topic"));
     }
     Ok(())
 }

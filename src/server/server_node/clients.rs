@@ -37,10 +37,10 @@ impl ServerNode {
         let (msg, user) =
             by_address.as_ref().map_or((msg, &msg.sender_id), |(msg, user)| (msg, user));
         if let Some(refusal) = self.core.refusal_for_successor() {
-            return Err(refusal.into());
+            return Err(refusal);
         }
         if self.core.lifecycle.is_draining {
-            return Err(Refusal::server_stopping().into());
+            return Err(Refusal::server_stopping());
         }
         if !self.core.is_ready() {
             return Err(not_ready("the server is starting"));
@@ -56,7 +56,7 @@ impl ServerNode {
         let request = Incoming { session, user, msg, ..request };
         if let Some(reason) = step.cm.why_no_client(conn, session) {
             let error = Refusal::too_many_connections(reason);
-            return Err(error.advising(&CLIENT_SETTINGS).into());
+            return Err(error.advising(&CLIENT_SETTINGS));
         }
         let logged_in = self.engine.admit(&mut self.core, request, join)?;
         self.core.take_session(session, step);
@@ -116,7 +116,7 @@ impl ServerNode {
             Request::JoinRoom(join) => self.handle_join_room(request, join)?,
             Request::LeaveRoom(leave) => self.handle_leave_room(request, leave)?,
             Request::Status(asked) => {
-                self.answer_status(request, asked, Some(Reader::Session(session)))
+                self.answer_status(request, asked, Some(Reader::Session(session)));
             }
             Request::Discovery => self.answer_discovery(request, Some(Reader::Session(session))),
             Request::Order(_) | Request::Plan(_) => return Err(request.out_of_place()),
@@ -165,7 +165,7 @@ impl ServerNode {
             client.gaps.remove(&msg.room_id);
         }
         if !self.core.unsubscribe(session, &msg.room_id) && !replayed {
-            return Err(Refusal::not_a_member(&msg.room_id).into());
+            return Err(Refusal::not_a_member(&msg.room_id));
         }
         request.send(self.core.ack(msg).in_room(&msg.room_id));
         self.core.charge_notices(conn, &msg.room_id, step);

@@ -64,7 +64,7 @@ impl ServerNode {
 
     fn must_be_operator(&self, request: Incoming) -> Handled {
         if !request.is_of_operator(&self.core) {
-            return Err(Refusal::key_needed().into());
+            return Err(Refusal::key_needed());
         }
         Ok(())
     }

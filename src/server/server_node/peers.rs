@@ -95,7 +95,7 @@ impl ServerNode {
             }
             _ => return Ok(()),
         };
-        Err(Refusal::node_id_in_use(&hello.id, &address))
+        Err(Refusal::node_id_in_use(&hello.id, address))
     }
 
     /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
@@ -173,7 +173,7 @@ impl ServerNode {
         }
         match &msg.content {
             PeerMessage::Introduction(introduced) => {
-                _ = self.core.hear_introduction(introduced, step)
+                _ = self.core.hear_introduction(introduced, step);
             }
             PeerMessage::Heartbeat(beat) => self.handle_heartbeat(from, beat, step),
             PeerMessage::Election(_)
@@ -193,7 +193,7 @@ impl ServerNode {
                 self.core.heed_refusal(error, None);
             }
             PeerMessage::Discovery(news) => {
-                self.core.handle_server_discovery(news, Some(from), step)
+                self.core.handle_server_discovery(news, Some(from), step);
             }
             // Messages of an earlier incarnation or another design, and requests that need no answer here.
             _ => {}

@@ -31,7 +31,7 @@ pub(in crate::server) fn got(cluster: &mut TestCluster, client: &End) -> Vec<Str
 /// The request to create an account with a password.
 pub(in crate::server) fn add_account(name: &str, password: &str, role: Role) -> AccountContent {
     let verifier = verifier_of(password, &[7; 16], &mut HashMemory::remembering());
-    let (name, login) = (name.parse().unwrap(), NewLogin::Verifier(verifier));
+    let (name, login) = (name.parse().unwrap(), NewLogin::Verifier(verifier.into()));
     AccountContent::Add { name, role, login }
 }
 

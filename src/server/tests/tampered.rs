@@ -125,7 +125,7 @@ fn after_a_restart_of_all_false_entries_do_not_replace_what_was_committed() {
         cluster.start_with_log(start(design, "n1", 2, 1), records);
         cluster.advance(5000);
         let mut logs = IDS.map(|id| cluster.crash(id));
-        let first = logs[0].iter().position(|record| record.is_chat());
+        let first = logs[0].iter().position(Message::is_chat);
         for record in logs[0].iter_mut().skip(first.unwrap()).filter(|record| record.seq.is_some())
         {
             record.term = Some(Term { counter: 1000, leader: "n1.9-0000".into() });

@@ -1,8 +1,8 @@
 //! Passwords and secrets, forgotten sessions, deletions.
 
-use super::super::identity::Password;
 use super::*;
 use crate::client::change::Change;
+use crate::domain::SecretText;
 use crate::protocol::content::{ClientJoin, Rename};
 
 /// Connects to `address`. Returns the CLIENT_JOIN and the result of the welcome.
@@ -15,7 +15,7 @@ fn greeted(play: &mut Play, address: &str, welcome: &Welcome) -> (ClientJoin, Ef
 #[test]
 fn after_a_password_the_secret_is_enough_and_since_when_the_session_is_is_said() {
     let mut play = Play::new();
-    play.session.set_password(Some(Password::new("sesame")));
+    play.session.set_password(Some(SecretText::new("sesame")));
     let welcome = |at| Welcome { authenticated: true, log_time: Some(at), ..Welcome::default() };
     let (first, _) = greeted(&mut play, "a:1", &welcome(70));
     assert_eq!((first.password.as_deref(), first.since), (Some("sesame"), None));
@@ -126,7 +126,7 @@ fn a_new_name_is_kept_also_if_only_the_answer_to_the_request_was_lost() {
 #[test]
 fn a_password_that_nobody_looked_at_ends_the_session() {
     let mut play = Play::new();
-    play.session.set_password(Some(Password::new("sesame")));
+    play.session.set_password(Some(SecretText::new("sesame")));
     let welcome = Welcome { design: "ring".into(), ..Welcome::default() };
     let (_, step) = greeted(&mut play, "a:1", &welcome);
     let reason =

@@ -55,7 +55,7 @@ impl Overview<'_> {
         found.retain(|(_, it)| rights.is_notified(user, it) && rights.is_open_to(user, it));
         let mut messages = Vec::new();
         for (index, room_id) in found.iter().skip(found.len().saturating_sub(MESSAGES_MAX)) {
-            let msg = state.messages.message(room_id, *index)?.filter(|it| it.is_chat());
+            let msg = state.messages.message(room_id, *index)?.filter(Message::is_chat);
             messages.extend(msg.map(|it| Message { seq: Some(*index), ..it }));
         }
         Ok(messages)

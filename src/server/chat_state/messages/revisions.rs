@@ -99,7 +99,7 @@ impl MessageStorage {
         let has_text = matches!(cause, Some(Cause::Edit) | None);
         let key = if has_text { Key::Index(of) } else { Key::WithoutText(of) };
         let found = self.find(room_id, key)?.pop();
-        let Some(said) = found.filter(|it| it.is_chat()) else {
+        let Some(said) = found.filter(Message::is_chat) else {
             return Ok(None);
         };
         let text = has_text.then(|| said.post().clone());

@@ -333,7 +333,7 @@ impl Room {
     pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
         const PREPARED: &str = "the change was prepared";
         let found = self.without_text_at(of).expect(PREPARED);
-        let Some(mut gone) = found.filter(|msg| msg.is_chat()) else {
+        let Some(mut gone) = found.filter(Message::is_chat) else {
             return false;
         };
         gone.content = Content::empty(RecordType::Delete);

@@ -55,7 +55,7 @@ fn arbitrary_entry() -> impl proptest::strategy::Strategy<Value = Message> {
             }
             (_, kind) => {
                 let right = kind == 9;
-                let verifier = (right && step_ms == 0).then(|| "v".to_string());
+                let verifier = (right && step_ms == 0).then(|| "v".into());
                 Content::with(
                     record_type,
                     &Registration {

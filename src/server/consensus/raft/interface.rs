@@ -27,12 +27,12 @@ impl RaftNode {
         self.bully.heard(from);
         match content {
             PeerMessage::RequestVote(vote) | PeerMessage::BullyVote(vote) => {
-                self.handle_request_vote(from, vote, step)
+                self.handle_request_vote(from, vote, step);
             }
             PeerMessage::BullyRefusal(refusal) => self.handle_election_ok(&refusal, step),
             PeerMessage::AppendEntries(append) => self.handle_append_entries(from, append, step)?,
             PeerMessage::InstallSnapshot(install) => {
-                self.handle_install_snapshot(from, install, step)
+                self.handle_install_snapshot(from, install, step);
             }
             PeerMessage::TimeoutNow(request) => self.handle_timeout_now(&request, step),
             PeerMessage::ReadIndex(read) => self.handle_read_index(from, read, step),

@@ -66,7 +66,7 @@ impl Core {
 
     fn too_many_rooms(&mut self, setting: &'static str, rooms: usize) -> Handled {
         self.quotas.rooms_made.refused += 1;
-        Err(Refusal::too_many_rooms(setting, rooms).into())
+        Err(Refusal::too_many_rooms(setting, rooms))
     }
 }
 

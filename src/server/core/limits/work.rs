@@ -208,7 +208,7 @@ impl Core {
         let bytes_max = if has_joined { REQUEST_BYTES_MAX } else { STRANGER_BYTES_MAX };
         if bytes > bytes_max {
             let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
-            return Err(Refusal::invalid(reason).into());
+            return Err(Refusal::invalid(reason));
         }
         Ok(())
     }

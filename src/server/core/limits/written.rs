@@ -176,7 +176,7 @@ impl Core {
         if self.quotas.written.refused_for_memory.is_power_of_two() {
             log::warn!("{text}; {MEMORY_REMEDY}");
         }
-        Err(Refusal::limit_of(text, "--history-memory-max").into())
+        Err(Refusal::limit_of(text, "--history-memory-max"))
     }
 
     /// Whether the user of `session` may write more.
@@ -187,7 +187,7 @@ impl Core {
             // Nobody could see this writer, or remove it from a room.
             let reason = "this session can only read, because a limit was reached when it logged in; connect again";
             let unseen = || Refusal::not_ready(reason);
-            return Ok(self.presence.get(session).map(drop).ok_or_else(unseen)?);
+            return self.presence.get(session).map(drop).ok_or_else(unseen);
         };
         let bytes = self.quotas.written.allowance(&writer, &self.config.limits);
         let setting = if bytes < self.config.limits.bytes_per_day {
@@ -215,7 +215,7 @@ impl Core {
         if self.quotas.written.refused.is_power_of_two() {
             log::warn!("{text} ({setting})");
         }
-        Err(Refusal::limit_of(text, setting).into())
+        Err(Refusal::limit_of(text, setting))
     }
 
     /// Counts `messages` messages of `session`, whose texts have `bytes` bytes in total.

@@ -76,7 +76,7 @@ impl Ring {
         let (link, queue) = self.links.iter_mut().nth(chosen).unwrap();
         let (to, msg) = (link.1.clone(), queue.pop_front().unwrap());
         self.step(&to, |node, now, cm| {
-            node.handle_message(&PeerMessage::of_ring(&msg).unwrap(), now, cm)
+            node.handle_message(&PeerMessage::of_ring(&msg).unwrap(), now, cm);
         });
         true
     }

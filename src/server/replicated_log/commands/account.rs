@@ -69,14 +69,14 @@ pub(super) fn request(
                 | AccountContent::Role { role: Role::Guest, .. }
         )
     {
-        return Err(Refusal::invalid(text!("only the role guest can be restricted")).into());
+        return Err(Refusal::invalid(text!("only the role guest can be restricted")));
     }
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, core, msg, &asked, webhook)?;
         names::must_be_no_title(engine, core, request, &webhook.room)?;
         if webhook.room.as_str() != LOBBY && !names::exists(engine, core, &webhook.room) {
             let text = text!("there is no room {room}; make it first", room = webhook.room);
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
     }
     if let AccountContent::Token { name, token } = &asked
@@ -90,7 +90,7 @@ pub(super) fn request(
             .account(name)
             .is_some_and(|it| !it.takes_token_from_admin(token.id, is_imported(it)))
         {
-            return Err(Denial::TOKEN_OF_PERSON.of(msg).into());
+            return Err(Denial::TOKEN_OF_PERSON.of(msg));
         }
     }
     if let AccountContent::Access { room, .. } = &asked {
@@ -223,9 +223,7 @@ fn check_change(
     if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
         && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
     {
-        return Err(
-            Refusal::invalid("the verifier is not an Argon2id hash of the usual cost").into()
-        );
+        return Err(Refusal::invalid("the verifier is not an Argon2id hash of the usual cost"));
     }
     let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
     match change {
@@ -240,13 +238,13 @@ fn check_change(
             Err(Refusal::limit_of(text, "--rooms-max"))
         }
         AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
-            Err(Refusal::invalid("the id of a token has 32 digits").into())
+            Err(Refusal::invalid("the id of a token has 32 digits"))
         }
         AccountContent::Add { name, .. } if storage.is_erasing(name) => Err(Refusal::invalid(
             text!("the messages of this name are still being deleted; try again soon"),
         )),
         AccountContent::Listed { .. } | AccountContent::Done => {
-            Err(Refusal::invalid("this content is an answer; send a request").into())
+            Err(Refusal::invalid("this content is an answer; send a request"))
         }
         _ => Ok(()),
     }
@@ -261,7 +259,7 @@ fn check_webhook(
     webhook: &Webhook,
 ) -> Handled {
     let AccountContent::Token { name, token } = change.clone() else {
-        return Err(Refusal::invalid("a webhook can only be given with a new token").into());
+        return Err(Refusal::invalid("a webhook can only be given with a new token"));
     };
     match storage.account(&name) {
         Some(account) if account.takes_webhooks() => {}
@@ -270,7 +268,7 @@ fn check_webhook(
                 "the account {name} is already used for something else; choose another name",
                 name
             );
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
         None => {
             let (name, login) = (name.clone(), NewLogin::Invitation(token));
@@ -283,7 +281,7 @@ fn check_webhook(
         }
     }
     let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
-    Ok(check_change(storage, core, msg, &AccountContent::Access { room, change })?)
+    check_change(storage, core, msg, &AccountContent::Access { room, change })
 }
 
 fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Incoming, after: &str) {

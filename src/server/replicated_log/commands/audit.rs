@@ -48,7 +48,7 @@ pub(super) fn request(
             let rule = format!(
                 "only an operator can add to the audit trail, and at most {ACCEPTED_BYTES_MAX} bytes at once"
             );
-            return Err(Refusal::invalid(rule).into());
+            return Err(Refusal::invalid(rule));
         }
         check_id(msg)?;
         let request = Incoming { session: author, ..request };

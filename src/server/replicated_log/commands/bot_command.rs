@@ -33,7 +33,7 @@ pub(super) fn request(
         core.charge_bytes(request.conn, text.len(), request.step);
         if text.len() > COMMAND_BYTES_MAX {
             let text = text!("the text has more than {count} bytes", count = COMMAND_BYTES_MAX);
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
     }
     match &asked {
@@ -46,7 +46,7 @@ pub(super) fn request(
                 Relay { engine, core, step: request.step, bot: request.user }.begin(asked);
             } else if !text.is_empty() {
                 let reason = "the person is not connected, and a private reply is not stored";
-                return Err(Refusal::unknown_user(reason).into());
+                return Err(Refusal::unknown_user(reason));
             } else if !engine.storage.sites.is_elsewhere(used.user) {
                 let ack =
                     CommandStep::Reply { id: id.clone(), text: String::new(), replaces: false };
@@ -55,7 +55,7 @@ pub(super) fn request(
             request.send(core.ack(request.msg));
             Ok(())
         }
-        _ => Err(Refusal::invalid("content.kind must be run, click or reply").into()),
+        _ => Err(Refusal::invalid("content.kind must be run, click or reply")),
     }
 }
 
@@ -104,12 +104,12 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Incoming, click: &Cli
         Some((said.sender_id, panel.menus_at(click), panel.clicked(&click.choice)?))
     });
     let Some((bot, menus, (control, text))) = found else {
-        return Err(Refusal::not_found(index).into());
+        return Err(Refusal::not_found(index));
     };
     let storage = &engine.storage;
     // A reader who may not write can click, but an archived room is closed to everybody.
     if storage.rights().check_writing(session, user, room_id) == Err(Denial::ARCHIVED) {
-        return Err(Denial::ARCHIVED.of(msg).into());
+        return Err(Denial::ARCHIVED.of(msg));
     }
     // A later owner of the name must not get the click. Only its home knows whether an account is a bot.
     let is_sender = |account: &Account| {
@@ -122,7 +122,7 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Incoming, click: &Cli
         } else {
             text!("the sender of this message is not an active bot")
         };
-        return Err(Refusal::no_change(text).into());
+        return Err(Refusal::no_change(text));
     }
     let order = Order {
         trigger: Trigger::Click(index),
@@ -168,7 +168,7 @@ fn check_reply<'a>(
             && rights.is_reader(used.user, used.room_id)
             && rights.may_know_user(bot, used.user))
         {
-            return Err(Refusal::not_found(used.user).into());
+            return Err(Refusal::not_found(used.user));
         }
     }
     Ok(used)

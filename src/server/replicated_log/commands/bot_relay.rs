@@ -96,7 +96,7 @@ impl Relay<'_, '_> {
         let (waiting, message_id) = (&mut self.engine.services.commands, msg.message_id.clone());
         if waiting.by_id.values().filter(|waiter| waiter.conn == conn).count() >= WAITING_MAX {
             let text = text!("{count} commands wait for their bots already", count = WAITING_MAX);
-            return Err(Refusal::no_change(text).into());
+            return Err(Refusal::no_change(text));
         }
         waiting.count += 1;
         let unique = &format!("{}.{}", self.core.config.incarnation, waiting.count);

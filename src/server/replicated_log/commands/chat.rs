@@ -55,7 +55,7 @@ impl LogEngine {
         if let Err(denial) = self.storage.rights().check_writing(session, &entry.sender_id, room_id)
             && !self.storage.sites.is_waiting((session, message_id))
         {
-            return Err(denial.of(&entry).into());
+            return Err(denial.of(&entry));
         }
         if partners(room_id).is_some() {
             self.check_private(core, session, &entry)?;
@@ -71,7 +71,7 @@ impl LogEngine {
             found.map_err(|_| self.blocks.wait_on(conn))?;
             // IRC clients put any id into this tag, so only the reply of an API is refused.
             if is_visitor(core, conn) && self.storage.messages.message(room_id, index) == Ok(None) {
-                return Err(Denial::NoMessage(index).of(&entry).into());
+                return Err(Denial::NoMessage(index).of(&entry));
             }
             core.charge(conn, REWRITE_WORK, step);
         }
@@ -87,7 +87,7 @@ impl LogEngine {
     fn check_private(&mut self, core: &mut Core, session: &str, msg: &Message) -> Handled {
         let room_id = &msg.room_id;
         let Some(other) = partner(room_id, &msg.sender_id) else {
-            return Err(Refusal::not_a_member(&room_id).into());
+            return Err(Refusal::not_a_member(room_id));
         };
         if self.storage.account(other).is_none() && !core.presence.is_online(other)
             || !self.storage.rights().may_know_user(&msg.sender_id, other)
@@ -95,7 +95,7 @@ impl LogEngine {
             // The account may be new.
             self.must_be_current(session, msg)?;
             let text = text!("there is no account and no connected user {name:?}", name = other);
-            return Err(Refusal::unknown_user(text).into());
+            return Err(Refusal::unknown_user(text));
         }
         if !self.storage.messages.has_room(room_id) {
             core.may_make(session, room_id, usize::MAX)?;

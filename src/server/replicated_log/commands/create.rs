@@ -35,14 +35,14 @@ pub(super) fn request(
             "a group has 3 to {count} members, and a new room at most {count}",
             count = MEMBERS_MAX
         );
-        return Err(Refusal::invalid(reason).saying(text).into());
+        return Err(Refusal::invalid(reason).saying(text));
     }
     let is_known_group = is_group && engine.storage.rooms.group_of(&members).is_some();
     let is_new = !is_known_group && !engine.storage.contains(session, &msg.message_id);
     let most = core.config.limits.rooms_max;
     if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
         let text = text!("there are {count} private rooms and groups", count = most);
-        return Err(Refusal::limit_of(text, "--rooms-max").into());
+        return Err(Refusal::limit_of(text, "--rooms-max"));
     }
     if is_new && !is_group {
         check_name("room name", &msg.room_id)?;
@@ -50,7 +50,7 @@ pub(super) fn request(
         engine.storage.people.must_be(Role::Member, session).map_err(|denial| denial.of(msg))?;
         names::must_be_no_title(engine, core, request, &msg.room_id)?;
         if is_used(&engine.storage, core, &msg.room_id) {
-            return Err(Denial::RoomExists.of(msg).into());
+            return Err(Denial::RoomExists.of(msg));
         }
     }
     engine.submit_note(core, request, entry, members.len())

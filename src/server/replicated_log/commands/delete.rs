@@ -36,7 +36,7 @@ pub(super) fn request(
     // Every server stores both ids, even if there is no such message.
     let ids = || std::iter::once(&deletion.target).chain(&deletion.session);
     if let Some(fault) = ids().find_map(|id| message_id_fault(id)) {
-        return Err(Refusal::invalid(format!("an id in content {fault}")).into());
+        return Err(Refusal::invalid(format!("an id in content {fault}")));
     }
     let bytes = ids().map(String::len).sum();
     // A session that has used the id means its own message, whatever other sessions of its account have sent under it.

@@ -21,8 +21,7 @@ pub(super) fn request(
 ) -> Handled {
     if edit.text.trim().is_empty() {
         return Err(Refusal::invalid("the text is empty; DELETE removes a message")
-            .saying(text!("the text is empty"))
-            .into());
+            .saying(text!("the text is empty")));
     }
     if let Some(panel) = &edit.panel {
         panel.check().map_err(Refusal::invalid)?;
@@ -38,7 +37,7 @@ pub(super) fn request(
         && is_own_poll(engine, request, edit.index)
     {
         let text = text!("a poll cannot be edited; delete it, and start another one");
-        return Err(Refusal::invalid(text).into());
+        return Err(Refusal::invalid(text));
     }
     engine.change_message(core, request, edit.index, &edit)
 }

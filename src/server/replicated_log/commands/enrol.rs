@@ -46,11 +46,11 @@ pub(super) fn request(
             if let Some(why) =
                 engine.storage.join_tokens.why_no_enrolment(engine.storage.now, &token, &attempt)
             {
-                return Err(refusal(why).into());
+                return Err(refusal(why));
             }
             EnrolEntry::Redeem { token, attempt, server }
         }
-        _ => return Err(Refusal::invalid("this content is an answer; send a request").into()),
+        _ => return Err(Refusal::invalid("this content is an answer; send a request")),
     };
     let session = &operator_session(core, request.conn);
     let request = Incoming { session, ..request };
@@ -77,7 +77,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
             let (mut settings, chosen) =
                 (core.settings.shared.clone(), &engine.services.settings.values);
             settings.retain(|flag, _| !(DELETING.contains(&&**flag) && chosen.contains_key(flag)));
-            Enrolment::Admitted { key: key.reveal(), settings }
+            Enrolment::Admitted { key: key.reveal().into(), settings }
         }
         _ => Enrolment::Issued,
     };

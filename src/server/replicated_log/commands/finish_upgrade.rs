@@ -42,7 +42,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming
     if let Some(obstacle) = engine.upgrade_obstacle() {
         let text = obstacle.text();
         let error = Refusal::no_change(text.to_string());
-        return Err(error.because(Cause::NeedsUpgrade).saying(text).into());
+        return Err(error.because(Cause::NeedsUpgrade).saying(text));
     }
     engine.submit_change(core, request, author, finishing_entry(user))
 }

@@ -63,5 +63,5 @@ pub(super) fn must_name_own_room(storage: &ReplicatedStorage, request: Incoming)
     if partners(&request.msg.room_id).is_none() {
         check_name("room name", &request.msg.room_id)?;
     }
-    Ok(must_have_account(storage, request)?)
+    must_have_account(storage, request)
 }

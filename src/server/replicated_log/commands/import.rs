@@ -49,7 +49,7 @@ pub(super) fn request(
     check_id(msg)?;
     if !request.session.is_empty() {
         let reason = "only an operator imports, with roundtable import";
-        return Err(Refusal::not_allowed(reason).into());
+        return Err(Refusal::not_allowed(reason));
     }
     let session = &core.author_of(request)?;
     core.keep_operator(conn, session, step);
@@ -178,9 +178,7 @@ impl LogEngine {
             || msg.message_id.contains('.')
             || !items.iter().all(is_valid)
         {
-            return Err(
-                Refusal::invalid("there are too many items, or one of them is invalid").into()
-            );
+            return Err(Refusal::invalid("there are too many items, or one of them is invalid"));
         }
         // An entry that needs a lost block would stop all later ones.
         if self.count_missing_blocks() > 0 {
@@ -220,7 +218,7 @@ impl LogEngine {
         } else {
             return Ok(());
         };
-        Err(Refusal::limit(reason).into())
+        Err(Refusal::limit(reason))
     }
 }
 

@@ -45,7 +45,7 @@ impl LogEngine {
             Some(Position::Sequence(seq)) => Some(seq),
             Some(Position::Clock(_)) => {
                 let reason = "content.after is a position from a cluster with another design";
-                return Err(Refusal::invalid(reason).into());
+                return Err(Refusal::invalid(reason));
             }
         };
         let returns = core.agenda.note_rejoining(session, step.now)
@@ -149,6 +149,6 @@ impl LogEngine {
         };
         let Some(refusal) = refusal else { return Ok(()) };
         self.own_entries.remove(&key);
-        Err(refusal.of(msg).into())
+        Err(refusal.of(msg))
     }
 }

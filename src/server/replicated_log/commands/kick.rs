@@ -26,7 +26,7 @@ pub(super) fn request(
         && !engine.storage.rights().members(room_id).contains(&kick.user)
     {
         let text = text!("{name} is not in {room_id}", name = kick.user, room_id);
-        return Err(Refusal::unknown_user(text).into());
+        return Err(Refusal::unknown_user(text));
     }
     engine
         .storage

@@ -1,5 +1,7 @@
 //! LOGIN: how an account logs in. Requests that need the identity provider go on to [`sign_on`].
 
+use url::Url;
+
 use super::own_login::device_name;
 use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, account, must_have_account};
 use crate::domain::Token;
@@ -86,8 +88,8 @@ pub(super) fn request(
 /// What tells this chat from others in an authenticator: the team's name, and its address or else the start of the cluster's id.
 fn name_of_chat(storage: &ReplicatedStorage, core: &Core) -> String {
     let team = Some(storage.people.team_name()).filter(|it| !it.is_empty()).unwrap_or("Roundtable");
-    if let Some((_, place)) = core.settings.chat_url.as_deref().and_then(|it| it.split_once("://"))
-    {
+    if let Some(url) = core.settings.chat_url.as_deref().and_then(|url| Url::parse(url).ok()) {
+        let place = &url[url::Position::BeforeHost..];
         return format!("{team:.32} ({:.64})", place.trim_end_matches('/'));
     }
     let id = core.cluster.fixed_id().map(|it| it.to_string());
@@ -107,7 +109,7 @@ fn must_be_admin(storage: &ReplicatedStorage, core: &Core, request: Incoming) ->
     if request.session.is_empty() || own.is_some_and(|(_, it, _)| it.role == Role::Admin) {
         return Ok(());
     }
-    Err(Denial::needs(Role::Admin).of(request.msg).into())
+    Err(Denial::needs(Role::Admin).of(request.msg))
 }
 
 fn show(storage: &ReplicatedStorage, core: &Core, request: Incoming, name: &str) -> Handled {
@@ -141,7 +143,7 @@ fn invited_as<'a>(
     let account = storage
         .account(name)
         .filter(|account| token.and_then(|token| account.token(&token.id(), now_ms)) == Some(true))
-        .ok_or_else(|| Refusal::wrong_password())?;
+        .ok_or_else(Refusal::wrong_password)?;
     Ok(&account.display_name)
 }
 

@@ -26,7 +26,7 @@ pub(super) fn request(
         let (index, storage) = (mark.index, &engine.storage);
         let missing = || Denial::NoMessage(index).of(msg);
         if index <= engine.readable_after(core, request.session, room_id) {
-            return Err(missing().into());
+            return Err(missing());
         }
         let (Ok(said), Ok(details)) =
             (storage.messages.message(room_id, index), storage.messages.details(room_id, index))

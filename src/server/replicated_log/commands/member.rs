@@ -122,10 +122,10 @@ pub(super) fn request(
     let Incoming { conn, msg, step, .. } = request;
 
     if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
-        return Err(Refusal::invalid("this content is an answer; send a request").into());
+        return Err(Refusal::invalid("this content is an answer; send a request"));
     }
     if !request.is_trusted(core) && asked != MemberContent::List {
-        return Err(Refusal::key_needed().into());
+        return Err(Refusal::key_needed());
     }
     let leader = engine.log.leader();
     let me = core.server_id.clone();
@@ -145,7 +145,7 @@ pub(super) fn request(
     engine.passed_on.remove(&conn);
     if let MemberContent::Refused { reason, retryable: later } = answer.content {
         let cause = answer.cause.unwrap_or_default();
-        return Err(Refusal::no_change(reason).retryable_if(later).because(cause).into());
+        return Err(Refusal::no_change(reason).retryable_if(later).because(cause));
     }
     request.reply(core, Event::Member(answer.content));
     core.charge(conn, REQUEST_WORK, step);

@@ -86,6 +86,7 @@ pub(super) const PLAIN: Handler = Handler {
 
 /// At the client's server: checks `request`, and answers it or submits an entry. There is no default, so a new request does not compile without a row.
 #[deny(clippy::wildcard_enum_match_arm)]
+#[expect(clippy::too_many_lines, reason = "one table, with a row for each request")]
 pub(super) fn handle(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> Handled {
     use Request as R;
     match request.msg.content.clone() {

@@ -24,16 +24,16 @@ pub(super) fn request(
     if let ModeChange::Rule(rule) = &mode.change
         && let Some(fault) = rule.fault()
     {
-        return Err(Refusal::invalid(fault).into());
+        return Err(Refusal::invalid(fault));
     }
     // A rule that is removed need not be valid, but it is in the log, too.
     if msg.content.bytes() > SHORT_BYTES {
-        return Err(Refusal::invalid("the rule is too long").into());
+        return Err(Refusal::invalid("the rule is too long"));
     }
     if matches!(mode.change, ModeChange::Moderator(_))
         && engine.storage.moderators(&msg.room_id).nth(MODERATORS_MAX - 1).is_some()
     {
-        return Err(Denial::TooManyRules.of(msg).into());
+        return Err(Denial::TooManyRules.of(msg));
     }
     engine.change_room(core, request, &mode)
 }

@@ -60,10 +60,10 @@ pub(super) fn request(
                 uses = USES_MAX,
                 count = INVITATION_DAYS_MAX
             );
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
         TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
-            return Err(Refusal::invalid(Sentence::fixed(NO_PASSWORDS)).into());
+            return Err(Refusal::invalid(Sentence::fixed(NO_PASSWORDS)));
         }
         TeamChange::Logo { file } => TeamChange::Emoji { name: LOGO.into(), file },
         TeamChange::Emoji { name, file } => TeamChange::Emoji {

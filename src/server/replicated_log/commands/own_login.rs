@@ -98,7 +98,7 @@ pub(super) fn request(
             AccountContent::Revoke { name, token: Some(id.to_string()) }
         }
         // The token of a bot must not make one that outlives it.
-        _ => return Err(Denial::PROGRAM_TOKEN.of(msg).into()),
+        _ => return Err(Denial::PROGRAM_TOKEN.of(msg)),
     };
     submit(engine, core, request, change, device)
 }

@@ -35,12 +35,12 @@ pub(super) fn request(
     if change.status.as_ref().is_some_and(String::is_empty) {
         change.status_lasts_ms = 0;
     } else if change.status_lasts_ms > 0 && change.status.is_none() {
-        return Err(Refusal::invalid("content.status_lasts_ms needs a status").into());
+        return Err(Refusal::invalid("content.status_lasts_ms needs a status"));
     } else if change.status_lasts_ms > STATUS_MS_MAX {
         let text = text!("a status must end within {count} days", count = STATUS_DAYS_MAX);
-        return Err(Refusal::invalid(text).into());
+        return Err(Refusal::invalid(text));
     }
-    change.section.iter_mut().try_for_each(|section| tidy_section(section))?;
+    change.section.iter_mut().try_for_each(tidy_section)?;
     tidy_quiet_hours(&mut change)?;
     for tag in change.language.iter().chain(&change.browser_language) {
         check_tag(tag).map_err(Refusal::invalid)?;
@@ -66,12 +66,12 @@ fn tidy_quiet_hours(change: &mut CardChange) -> Handled {
     }
     if let Some(week) = &change.quiet_week {
         if change.quiet_hours.is_some() {
-            return Err(Refusal::invalid("give quiet_hours or quiet_week, and not both").into());
+            return Err(Refusal::invalid("give quiet_hours or quiet_week, and not both"));
         }
         is_valid = week.is_valid() && zone_named(&week.zone).is_some();
     }
     let text = text!("quiet hours need minutes below 1440, and a zone such as Europe/Berlin");
-    if is_valid { Ok(()) } else { Err(Refusal::invalid(text).into()) }
+    if is_valid { Ok(()) } else { Err(Refusal::invalid(text)) }
 }
 
 /// Checks a change of a section, and gives its name the form in which it is stored.
@@ -87,7 +87,7 @@ fn tidy_section(SectionChange { id, action }: &mut SectionChange) -> Handled {
         SectionAction::Add { name } | SectionAction::Rename { name } => {
             *name = one_line("a section's name", name, SECTION_NAME_BYTES_MAX)?;
             if name.is_empty() {
-                return Err(Refusal::invalid(text!("a section needs a name")).into());
+                return Err(Refusal::invalid(text!("a section needs a name")));
             }
         }
         SectionAction::Move { before } => check_section_id(before, true)?,

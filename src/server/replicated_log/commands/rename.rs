@@ -46,7 +46,7 @@ pub(super) fn request(
         let applied = own.ok_or(waits)?;
         engine.own_entries.remove(&key);
         if applied.refusal().is_some() {
-            return Err(taken().into());
+            return Err(taken());
         }
         request.send(core.ack(msg));
         return Ok(());
@@ -54,7 +54,7 @@ pub(super) fn request(
 
     let is_used = core.presence.holder_of_name(&name, session, step.now).is_some();
     if is_used || engine.storage.account(&name).is_some() || engine.storage.is_erasing(&name) {
-        return Err(taken().into());
+        return Err(taken());
     }
     let told = core.count_acquaintances(session) + core.presence.watchers.of(&name).count();
     // Another guest may take the name before this entry is applied.

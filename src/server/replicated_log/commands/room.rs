@@ -42,13 +42,13 @@ pub(super) fn request(
         (_, Some(_), _) if change.is_new || storage.may_read(request.session, &msg.room_id) => {
             // Without the right to choose a title, nobody can test whether a private room has it.
             let denial = storage.rights().denial_of_change(request.session, &msg.room_id, &change);
-            return Err(denial.unwrap_or(Denial::RoomExists).of(msg).into());
+            return Err(denial.unwrap_or(Denial::RoomExists).of(msg));
         }
         (true, _, Some(title)) => {
             free_name(title, |id| exists(id) || storage.rooms.mistaken_for(id).is_some())
         }
         (true, _, None) => {
-            return Err(Refusal::invalid(text!("a new room needs a title")).into());
+            return Err(Refusal::invalid(text!("a new room needs a title")));
         }
         (false, ..) => {
             check_name("room name", &msg.room_id)?;
@@ -60,7 +60,7 @@ pub(super) fn request(
     if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
         let text = text!("{count} rooms have a title or an access list", count = most);
         let refusal = Refusal::limit_of(text, "--rooms-max");
-        return Err(Refusal { cause: Cause::TooManyRooms, ..refusal }.into());
+        return Err(Refusal { cause: Cause::TooManyRooms, ..refusal });
     }
     let entry = request.entry(&change).in_room(&room_id);
     if change.is_new {

@@ -34,7 +34,7 @@ pub(super) fn request(
             let text = text!(
                 "a repetition needs weekdays or a day of the month, a time of day, and a zone such as Europe/Berlin"
             );
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
     }
     if let TimerRequest::Set(timer) = &mut asked
@@ -78,7 +78,7 @@ pub(super) fn request(
             if partner(room_id, user).is_some_and(|it| {
                 !storage.people.has_account(it) || !rights.may_know_user(user, it)
             }) {
-                return Err(Denial::NoUser.of(msg).into());
+                return Err(Denial::NoUser.of(msg));
             }
             entry.room_id.clone_from(room_id);
         }
@@ -87,7 +87,7 @@ pub(super) fn request(
     if is_outside {
         // The user may just have joined the room at another server.
         engine.must_be_current(session, msg)?;
-        return Err(Denial::REPEAT_OF_OUTSIDER.of(msg).into());
+        return Err(Denial::REPEAT_OF_OUTSIDER.of(msg));
     }
     engine.submit_note(core, request, entry, 1)
 }

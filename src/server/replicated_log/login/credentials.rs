@@ -67,10 +67,10 @@ pub(super) fn token_of(
 }
 
 /// The password to hash, and the one that replaces it if it is right.
-pub(super) fn passwords_of<'a>(
-    join: &'a ClientJoin,
+pub(super) fn passwords_of(
+    join: &ClientJoin,
     is_invited: bool,
-) -> Result<(&'a str, Option<&'a str>), Refusal> {
+) -> Result<(&str, Option<&str>), Refusal> {
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
     if let Some(fault) = chosen.and_then(password_refusal) {
@@ -78,7 +78,7 @@ pub(super) fn passwords_of<'a>(
     }
     let (password, new_password) = match chosen {
         None if is_invited => {
-            return Err(Refusal::choose_password().into());
+            return Err(Refusal::choose_password());
         }
         Some(chosen) if is_invited => (chosen, None),
         _ => (given, chosen),

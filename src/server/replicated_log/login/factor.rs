@@ -10,7 +10,7 @@ use qrcodegen::{QrCode, QrCodeEcc};
 use super::too_many;
 use crate::domain::ids::Name;
 use crate::domain::sentence::{Sentence, sentence};
-use crate::domain::{Token, TokenId};
+use crate::domain::{SecretText, Token, TokenId};
 use crate::protocol::content::login::{
     FactorSecret, LoginAnswer, NewFactor, Passwords, SecondFactor,
 };
@@ -60,7 +60,7 @@ pub(super) fn check(
     Ok((code.is_some() || new.is_some()).then_some(FactorProof { code, replaces, new }))
 }
 
-fn compare(factor: &Factor, typed: Option<String>, now_ms: u64) -> Handled<FactorCode> {
+fn compare(factor: &Factor, typed: Option<SecretText>, now_ms: u64) -> Handled<FactorCode> {
     let typed =
         typed.ok_or_else(|| Refusal::new(Code::CodeNeeded, Sentence::fixed(CODE_NEEDED)))?;
     if let Some(id) = recovery_id(&typed).filter(|id| factor.recovery.contains(id)) {
@@ -68,7 +68,7 @@ fn compare(factor: &Factor, typed: Option<String>, now_ms: u64) -> Handled<Facto
     }
     if let Some(pause_ms @ 1..) = factor.paused_until_ms.checked_sub(now_ms) {
         let pause = Duration::from_millis(pause_ms);
-        return Err(too_many("too many codes were wrong", pause).into());
+        return Err(too_many("too many codes were wrong", pause));
     }
     Ok(step_of(&factor.secret, &typed, now_ms).map_or(FactorCode::Wrong, FactorCode::Step))
 }
@@ -81,7 +81,7 @@ fn enrol(new: NewFactor, now_ms: u64) -> Handled<Box<Factor>> {
         );
         Refusal::invalid(rule)
     })?;
-    let step = step_of(&new.secret, &new.code, now_ms).ok_or_else(|| wrong_code())?;
+    let step = step_of(&new.secret, &new.code, now_ms).ok_or_else(wrong_code)?;
     Ok(Factor::new(new.secret, recovery, step).into())
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn for_app(chat: &str, name: &Name, secret: &FactorSecret) -> LoginAn
     let qr = QrCode::encode_text(&url, QrCodeEcc::Low).expect("names are short");
     let row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
     let rows: Vec<String> = (0..qr.size()).map(row).collect();
-    LoginAnswer::Qr { key, url, rows }
+    LoginAnswer::Qr { key: key.into(), url: url.into(), rows }
 }
 
 #[cfg(test)]

@@ -160,11 +160,11 @@ impl Logins {
         let token = join.password.as_deref().and_then(Token::parse);
         if let Some(token) = token.filter(|_| invitation.is_none()) {
             if only_seems_expired(storage, user, token.id().lasting()) {
-                return Err(Refusal::not_ready(TIME_IN_DOUBT).into());
+                return Err(Refusal::not_ready(TIME_IN_DOUBT));
             }
             // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
             self.wrong += 1;
-            return Err(Refusal::wrong_password().into());
+            return Err(Refusal::wrong_password());
         }
         let (password, new_password) = passwords_of(join, invitation.is_some())?;
         let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
@@ -178,10 +178,10 @@ impl Logins {
             && let Some(pause) = logins.guesses.pause(source, name, step.now)
         {
             let reason = "too many wrong passwords came from your address";
-            return Err(logins.refuse(reason, pause).into());
+            return Err(logins.refuse(reason, pause));
         }
         let verifier = match invitation {
-            None => storage.account(user).and_then(Account::password).map(String::from),
+            None => storage.account(user).and_then(Account::password).map(Into::into),
             Some(_) => None,
         };
         // Where guests are refused, clients must not find out which names have an account.
@@ -194,7 +194,7 @@ impl Logins {
             source,
             name: name.clone(),
             password: password.into(),
-            new_password: new_password.map(String::from),
+            new_password: new_password.map(Into::into),
             verifier,
             proof: Proof {
                 checked: storage.applied(),
@@ -210,7 +210,7 @@ impl Logins {
         }
         if !is_taken {
             let reason = "too many logins from your address are queued";
-            return Err(logins.refuse(reason, TRY_AGAIN).into());
+            return Err(logins.refuse(reason, TRY_AGAIN));
         }
         logins.set(conn, Login::Hashing(source));
         Ok(())
@@ -242,7 +242,7 @@ impl LogEngine {
                 return Ok(is_known);
             }
             Login::Applied { outcome: Err(Denial::Expired), .. } => {
-                return Err(Refusal::session_expired().into());
+                return Err(Refusal::session_expired());
             }
             // If it was refused, the account or the owner of the name has changed since the check.
             _ => {}
@@ -264,14 +264,14 @@ impl LogEngine {
             if is_new
                 && core.clients.values().filter(|it| *it.user == *user).count() >= SESSIONS_MAX
             {
-                return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN).into());
+                return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN));
             }
             // No entry will check whether the account has changed while the password was hashed.
             if proof
                 .as_ref()
                 .is_some_and(|it| !self.storage.accepts_login(user, it.checked, it.token))
             {
-                return Err(Refusal::wrong_password().into());
+                return Err(Refusal::wrong_password());
             }
             let has_code = proof.as_ref().is_some_and(|it| it.factor.is_some());
             if has_code || !is_known && self.storage.people.is_restricted(user) {
@@ -289,14 +289,14 @@ impl LogEngine {
         core.check_session(request, join.connection)?;
         // Only who has logged in learns this. Without the check an entry would be written for each attempt.
         if core.presence.is_one_too_many(session, user) {
-            return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN).into());
+            return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN));
         }
         let real_name = |profile: Option<&Profile>| profile.map(|it| it.real_name.clone());
         let known = real_name(core.presence.get(session).and_then(|it| it.profile.as_deref()));
         let is_changed = known.is_some() && known != real_name(join.profile.as_ref());
         let told = if is_changed { core.count_acquaintances(session) } else { 0 };
         if (is_known || proof.is_some()) && !core.may_pay_login(user, told, step) {
-            return Err(self.logins.refuse(BUSY_USER, Duration::from_secs(1)).into());
+            return Err(self.logins.refuse(BUSY_USER, Duration::from_secs(1)));
         }
         if proof.as_ref().is_some_and(|proof| proof.token.is_none() || proof.verifier.is_some()) {
             self.logins.password_proven_at.insert(conn, step.now);
@@ -337,8 +337,8 @@ impl LogEngine {
                 self.logins.wrong += 1;
                 return Err(factor::wrong_code());
             }
-            Login::Hashed(None) => return Err(Refusal::wrong_password().into()),
-            Login::Displaced => return Err(self.logins.refuse(CROWDED, TRY_AGAIN).into()),
+            Login::Hashed(None) => return Err(Refusal::wrong_password()),
+            Login::Displaced => return Err(self.logins.refuse(CROWDED, TRY_AGAIN)),
             hashing @ Login::Hashing(_) => attempt.login = hashing,
             Login::Begun | Login::Placed { .. } | Login::Applied { .. } => {
                 // This server must know the accounts and tokens that were committed before.
@@ -429,7 +429,7 @@ fn check_guest(
     if core.takes_guests() && storage.account(user).is_none() {
         if known.is_some_and(|known| known.login.is_some()) {
             // The account of this session was removed. Its client starts a new session as a guest.
-            return Err(Refusal::session_expired().into());
+            return Err(Refusal::session_expired());
         }
         // A server that has restarted counts sessions of the past as present for a grace time. The log knows who owns the name.
         if storage.has_name(session, user) && storage.owner_since(user).is_some() {
@@ -444,5 +444,5 @@ fn check_guest(
     let error = Refusal::password_needed(user);
     // The session may have logged in on another server, and that entry may not be applied here yet.
     let may_follow = known.is_none() && join.since.is_some();
-    Err(if may_follow { error.after(Wait::Change) } else { error.into() })
+    Err(if may_follow { error.after(Wait::Change) } else { error })
 }

@@ -75,7 +75,7 @@ pub(crate) fn depart(
     let token = token.ok_or_else(|| NO_CODE.of(request.msg))?;
     let code = MoveCode { name, token, until_ms: now_ms.saturating_add(LASTS_MS) };
     let (code, key) = (code.sealed(&key_of(core)), key_of_drafts(core, token));
-    request.reply(core, Event::Login(LoginAnswer::Departed { code, key }));
+    request.reply(core, Event::Login(LoginAnswer::Departed { code: code.into(), key: key.into() }));
     Ok(())
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn arrive(
     let is_valid = |id| account.is_some_and(|account| account.token(&id, step.wall_ms).is_some());
     let new = Some(new.lasting()).filter(|_| step.wall_ms < until_ms);
     if !is_valid(old) && !new.is_some_and(is_valid) {
-        return Err(USED_CODE.of(msg).into());
+        return Err(USED_CODE.of(msg));
     }
     let entry = Message::entry("", &LoginEntry::Exchange { name, old, new });
     let session = &operator_session(core, conn);
@@ -119,7 +119,7 @@ pub(crate) fn answer(
         core.answer(
             answer.conn,
             id,
-            Event::Login(LoginAnswer::Arrived { key, logged_in: is_logged_in }),
+            Event::Login(LoginAnswer::Arrived { key: key.into(), logged_in: is_logged_in }),
             step,
         );
     }

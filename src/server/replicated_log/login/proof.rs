@@ -60,7 +60,7 @@ pub(crate) fn must_prove(
         // Nobody could give a better proof for the account of a bot.
         (_, Credential::Program) if !account.has_owner() => true,
         (_, Credential::Program | Credential::OwnToken) => {
-            return Err(Denial::PROGRAM_TOKEN.of(request.msg).into());
+            return Err(Denial::PROGRAM_TOKEN.of(request.msg));
         }
     };
     if is_proven || ChatFault::SessionIsProof.is_planted() {

@@ -49,7 +49,7 @@ pub(crate) fn rooms(
     {
         [&msg.room_id].into()
     } else {
-        return Err(Denial::NO_READER.of(msg).into());
+        return Err(Denial::NO_READER.of(msg));
     };
     let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.

@@ -36,7 +36,7 @@ pub(crate) fn request(
     must_have_account(&engine.storage, request)?;
 
     if asked.rooms.as_ref().is_some_and(|rooms| rooms.len() > FOLLOWED_MAX) {
-        return Err(Refusal::invalid(format!("list at most {FOLLOWED_MAX} rooms")).into());
+        return Err(Refusal::invalid(format!("list at most {FOLLOWED_MAX} rooms")));
     }
     if engine.log.leader().is_none() && !engine.log.reads_alone() {
         // The bot should go on at another server, and not wait here for events that cannot come.

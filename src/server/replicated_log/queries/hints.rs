@@ -143,7 +143,7 @@ pub(crate) fn request(
     must_have_account(storage, request)?;
 
     if names.len() > WATCHED_MAX {
-        return Err(Refusal::invalid(format!("ask for at most {WATCHED_MAX} names")).into());
+        return Err(Refusal::invalid(format!("ask for at most {WATCHED_MAX} names")));
     }
     core.charge_told(conn, names.len(), step);
     watching.forget(conn);

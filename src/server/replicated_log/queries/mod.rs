@@ -86,7 +86,8 @@ pub(crate) fn users(
         asked,
         |other| engine.storage.rights().may_see_online(request.user, other),
         complete,
-    )
+    );
+    Ok(())
 }
 
 impl LogEngine {

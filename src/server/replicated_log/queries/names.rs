@@ -43,7 +43,7 @@ pub(crate) fn request(
         ResolveRequest::Names(asked) => asked,
     };
     if names.len() > NAMES_MAX {
-        return Err(Refusal::invalid(format!("ask for at most {NAMES_MAX} names")).into());
+        return Err(Refusal::invalid(format!("ask for at most {NAMES_MAX} names")));
     }
     if session.is_empty() {
         // An operator's command changes what it finds.

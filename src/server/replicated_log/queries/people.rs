@@ -28,7 +28,7 @@ pub(crate) fn request(
 
     let page = match &asked.names {
         Some(names) if names.len() > PAGE_PEOPLE => {
-            return Err(Refusal::invalid(format!("ask for at most {PAGE_PEOPLE} names")).into());
+            return Err(Refusal::invalid(format!("ask for at most {PAGE_PEOPLE} names")));
         }
         Some(names) => page_of(engine, core, request, with_accounts(storage, names), PAGE_PEOPLE),
         None if is_colleague(storage, request) => {
@@ -36,7 +36,7 @@ pub(crate) fn request(
                 storage.accounts_after(asked.after.as_deref().unwrap_or_default(), usize::MAX);
             page_of(engine, core, request, all, PAGE_PEOPLE)
         }
-        None => return Err(Denial::needs(Role::Member).of(msg).into()),
+        None => return Err(Denial::needs(Role::Member).of(msg)),
     };
     let names = asked.names.iter().flatten().chain(page.people.iter().map(|person| &person.name));
     engine.listeners.known_people.learn((&engine.storage, core), request, names);
@@ -84,8 +84,7 @@ pub(crate) fn roster(
         } else {
             Denial::NO_READER
         }
-        .of(msg)
-        .into());
+        .of(msg));
     };
     let names = page.people.iter().map(|person| &person.name);
     engine.listeners.known_people.learn((&engine.storage, core), request, names);

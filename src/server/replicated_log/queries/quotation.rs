@@ -20,8 +20,7 @@ pub(crate) fn request(
     if asked.message.iter().chain(&asked.quoted_by).count() + asked.reference.iter().len() != 1 {
         return Err(Refusal::invalid(
             "give exactly one of the fields message, quoted_by and reference",
-        )
-        .into());
+        ));
     }
     engine.must_be_current(session, msg)?;
     let mut quotation =

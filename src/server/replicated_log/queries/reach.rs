@@ -16,7 +16,7 @@ pub(super) fn request(
     let (storage, room_id) = (&engine.storage, &msg.room_id);
     let is_of_others = partners(room_id).is_some() && partner(room_id, user).is_none();
     if is_of_others || !storage.may_read(session, room_id) {
-        return Err(Denial::NO_READER.of(msg).into());
+        return Err(Denial::NO_READER.of(msg));
     }
     let text = post.text();
     // A guest may not list the accounts.

@@ -31,7 +31,7 @@ pub(crate) fn request(
     let is_readable =
         |(root, _): &(Index, _)| *root > engine.readable_after(core, session, room_id);
     let Some((root, page)) = found.filter(is_readable) else {
-        return Err(Refusal::not_found(asked.index).into());
+        return Err(Refusal::not_found(asked.index));
     };
     let replies = page.messages.iter().filter_map(|it| it.seq).filter(|seq| *seq != root);
     let all: Vec<_> = iter::once(root).chain(replies).map(|seq| (room_id.clone(), seq)).collect();
@@ -58,7 +58,7 @@ fn read_thread(
     // One block after the other, because the cache cannot hold many long messages.
     for seq in rest.iter().take(PAGE_MESSAGES) {
         let found = storage.messages.message(room_id, *seq)?;
-        if let Some(said) = found.filter(|it| it.is_chat()) {
+        if let Some(said) = found.filter(crate::protocol::Message::is_chat) {
             bytes += said.content.text().len();
             page.messages.push(as_shown(&said));
         }

@@ -31,7 +31,7 @@ pub(crate) fn request(
         _ => None,
     };
     if let Some(fault) = fault {
-        return Err(Refusal::invalid(fault).into());
+        return Err(Refusal::invalid(fault));
     }
     let cluster = cluster_of(engine, core).filter(|_| core.is_ready());
     let cluster = cluster.ok_or_else(|| not_ready("the server is starting"))?;

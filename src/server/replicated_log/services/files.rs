@@ -83,23 +83,23 @@ impl LocalFiles {
     /// Refuses `msg` unless this server can store `upload`.
     pub(crate) fn check_upload(&self, core: &Core, upload: &Upload) -> Handled {
         let Some(free_bytes) = self.free_bytes else {
-            return Err(core.unsupported("files on this server").into());
+            return Err(core.unsupported("files on this server"));
         };
         let size = size_text(upload.size);
         if upload.name.is_empty() || upload.name.len() > NAME_BYTES_MAX {
             let text = text!("the name of a file has 1 to {count} bytes", count = NAME_BYTES_MAX);
-            return Err(Refusal::invalid(text).into());
+            return Err(Refusal::invalid(text));
         }
         if upload.size > core.settings.file_bytes_max {
             let limit = size_text(core.settings.file_bytes_max);
             let text = text!("the file has {size}, and the limit is {limit}", size, limit);
-            return Err(Refusal::limit_of(text, "--file-bytes-max").into());
+            return Err(Refusal::limit_of(text, "--file-bytes-max"));
         }
         if upload.size > free_bytes {
             let free = size_text(free_bytes);
             let text =
                 text!("the file has {size}, and the server's disk has room for {free}", size, free);
-            return Err(Refusal::limit(text).into());
+            return Err(Refusal::limit(text));
         }
         Ok(())
     }

@@ -140,13 +140,13 @@ pub(crate) fn request(
     must_have_account(&engine.storage, request)?;
     let previews = &mut engine.services.link_previews;
     let Some(jobs) = previews.jobs.clone() else {
-        return Err(core.unsupported("previews of links on this server").into());
+        return Err(core.unsupported("previews of links on this server"));
     };
     if !engine.storage.people.has_link_previews() {
-        return Err(TURNED_OFF.of(msg).into());
+        return Err(TURNED_OFF.of(msg));
     }
     if url.len() > URL_BYTES_MAX {
-        return Err(Refusal::invalid(format!("the url has more than {URL_BYTES_MAX} bytes")).into());
+        return Err(Refusal::invalid(format!("the url has more than {URL_BYTES_MAX} bytes")));
     }
     if let Some(number) = piece {
         let piece = previews.piece(conn, &url, number);
@@ -158,7 +158,7 @@ pub(crate) fn request(
     let message_id = msg.message_id.clone();
     if !previews.admit(user, step.now) {
         let reason = "too many previews of links at once; try again in a few seconds";
-        return Err(Refusal::limit(reason).into());
+        return Err(Refusal::limit(reason));
     }
     // This fails only while the server stops.
     let _ = jobs.send(PreviewJob { conn, user: user.into(), message_id, url });

@@ -106,7 +106,7 @@ pub(crate) fn request(
             let from = core.conns.get(&conn).map(|it| it.addr.ip());
             if !engine.services.mail.takes_forgot(from, step.now) {
                 let text = text!("too many new passwords were asked for; try again in 10 minutes");
-                return Err(Refusal::limit(text).into());
+                return Err(Refusal::limit(text));
             }
             MailEntry::Forgot { email }
         }
@@ -145,7 +145,7 @@ fn entry_of_link(
         Some((it, id)) if !stops && it.has_link(id, engine.storage.log_time_ms()) => {
             (!it.is_confirmed()).then_some(Change::Confirm(id))
         }
-        _ => return Err(NO_LINK.of(request.msg).into()),
+        _ => return Err(NO_LINK.of(request.msg)),
     };
     Ok(change.map(|it| MailEntry::Of(name.into(), it)))
 }

@@ -87,7 +87,7 @@ pub(crate) fn request(
             }
             Push::Subscribe(to) => {
                 if let Some(fault) = to.fault() {
-                    return Err(Refusal::invalid(fault).into());
+                    return Err(Refusal::invalid(fault));
                 }
                 must_prove(engine, core, request, WayIn::Subscription, request.user)?;
                 if engine.storage.pushes.is_subscribed(&engine.storage.people, session, &to)
@@ -106,14 +106,13 @@ pub(crate) fn request(
                     (text!("the chat's setting push is disabled"), "; ask its operator");
                 let reason = format!("{text}{advice}");
                 let error = Refusal::no_change(reason);
-                return Err(error.advising(&[advice]).saying(text).into());
+                return Err(error.advising(&[advice]).saying(text));
             }
             Push::Test => {
                 if engine.storage.pushes.of(request.user).next().is_none() {
                     return Err(Refusal::no_change(text!(
                         "none of your devices gets pushes; turn on Notifications first"
-                    ))
-                    .into());
+                    )));
                 }
                 PushEntry::Test
             }

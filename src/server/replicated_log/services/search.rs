@@ -206,7 +206,7 @@ fn begin_search(
 ) -> Handled<Option<SearchPage>> {
     let Incoming { conn, session, user, msg, .. } = request;
     let Some(wake) = engine.services.search.wake.clone() else {
-        return Err(core.unsupported("search index on this server").into());
+        return Err(core.unsupported("search index on this server"));
     };
 
     engine.must_be_current(session, msg)?;

@@ -151,8 +151,7 @@ pub(crate) fn request(
         let (text, setting) = (text!("this server has no identity provider"), " (--oidc-issuer)");
         return Err(Refusal::not_allowed(format!("{text}{setting}"))
             .advising(&[setting])
-            .saying(text)
-            .into());
+            .saying(text));
     }
     let key = (message_id.clone(), token_id(&asked));
     let known = engine.services.sign_on.by_conn.remove(&conn).filter(|it| it.request == key);
@@ -181,7 +180,7 @@ pub(crate) fn request(
         Some((_, Stage::Judged(Verdict::Refused(why)))) => {
             refusals.note(&asked, why.clone(), step.wall_ms);
             let refusal = Refusal::not_allowed(why.reason).advising(why.advice);
-            return Err(Refusal { text: why.text, ..refusal }.into());
+            return Err(Refusal { text: why.text, ..refusal });
         }
         Some((_, Stage::Judged(Verdict::Failed(reason)))) => {
             refusals.note(&asked, (&reason).into(), step.wall_ms);
@@ -202,7 +201,7 @@ pub(crate) fn request(
         Some((_, Stage::Applied(Some(denial), name))) => {
             let refusal = denial.of(msg);
             refusals.note(&asked, rejection(&refusal, &name), step.wall_ms);
-            return Err(refusal.into());
+            return Err(refusal);
         }
         Some((_, Stage::Applied(None, _))) => {
             let ended = || Refusal::not_allowed(text!("the login has ended already"));
@@ -230,7 +229,10 @@ fn grant(
     let name =
         storage.people.signed_on_with(token_id(asked)?, token_time_ms(storage, request.step))?;
     let token = asked.token()?.reveal();
-    request.reply(core, Event::Login(LoginAnswer::Granted { name: name.to_string(), token }));
+    request.reply(
+        core,
+        Event::Login(LoginAnswer::Granted { name: name.clone(), token: token.into() }),
+    );
     Some(())
 }
 
@@ -261,11 +263,11 @@ fn admit(
                 choosing.begin(token, identity, step.now);
                 return Err(Refusal::new(Code::NameNeeded, Sentence::fixed(needed)));
             }
-            Err(error.into())
+            Err(error)
         }
     };
     choosing.end(token);
-    Ok(signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))?)
+    signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))
 }
 
 /// The name of the account of `identity`. If a present account has the provider's name, it may be this person's, so there is no choice.

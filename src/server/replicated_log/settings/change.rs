@@ -6,13 +6,14 @@ use super::{
     Rules, choices, cluster_of, consequences, follow, overruled, push, report, room_list, values_of,
 };
 use crate::domain::ClusterId;
+use crate::domain::SecretText;
 use crate::domain::input::{keyword, trim};
 use crate::domain::plural::counted;
 use crate::protocol::checks::check_id;
 use crate::protocol::content::ancestry::copies::CopyRank;
 use crate::protocol::content::plan::Intent;
 use crate::protocol::content::settings::{
-    Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
+    Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Values, is_of_logins,
     is_of_one_chat, is_of_provider, is_of_stores,
 };
 use crate::protocol::{Event, Refusal};
@@ -135,7 +136,10 @@ fn count_deletions(
 ) {
     let mut remaining = engine.storage.settings.retentions.clone();
     for (name, choice) in chosen {
-        choice.text.iter().for_each(|Text(value)| end_by_setting(&mut remaining, name, value));
+        choice
+            .text
+            .iter()
+            .for_each(|SecretText(value)| end_by_setting(&mut remaining, name, value));
     }
     let old = Policy::current(engine, core);
     let new = Policy::planned(engine, core, values, &remaining);
@@ -161,7 +165,7 @@ fn taken_over_by(asked: &SettingsRequest, engine: &LogEngine, core: &Core) -> Op
         report(engine, core).rows.into_iter().filter(|row| is_of_one_chat(&row.name));
     inherited.find_map(|row| {
         let (value, original) = row.waits?;
-        (asked.values.get(&row.name) == Some(&Some(Text(value)))).then_some(original)
+        (asked.values.get(&row.name) == Some(&Some(SecretText(value)))).then_some(original)
     })
 }
 
@@ -179,7 +183,7 @@ fn choose(
     let present = settings.effective(core, &settings.values);
     // The groups of one provider mean nothing at another.
     let has_new_provider = asked.values.get("oidc-issuer").is_some_and(|issuer| {
-        issuer.as_ref().map(|Text(issuer)| trim(issuer))
+        issuer.as_ref().map(|SecretText(issuer)| trim(issuer))
             != present.get("oidc-issuer").map(|text| &*text.0)
     });
     for (name, typed) in &asked.values {
@@ -188,7 +192,7 @@ fn choose(
                 "the chat has no setting {name:?}; roundtable settings lists them"
             ));
         };
-        let read = |Text(typed): &Text| {
+        let read = |SecretText(typed): &SecretText| {
             let is_by_item = asked.of.is_none()
                 && !trim(typed).is_empty()
                 && keyword(typed) != NONE
@@ -209,7 +213,7 @@ fn choose(
                 let outside = core.settings.outside.as_ref();
                 outside.map_or(Ok(text.into()), |outside| outside.tidy(name, text))
             };
-            tidy((name, default), &whole, outside).map(Text)
+            tidy((name, default), &whole, outside).map(SecretText)
         };
         let text = typed.as_ref().map(read).transpose()?;
         let is_place = is_of_one_chat(name) && text.as_ref().is_some_and(|it| it.0 != NONE);

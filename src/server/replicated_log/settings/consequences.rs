@@ -135,7 +135,7 @@ fn widens_sign_on(_: &Values, new: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::content::settings::Text;
+    use crate::domain::SecretText;
 
     #[test]
     fn each_setting_has_a_row() {
@@ -147,8 +147,8 @@ mod tests {
     #[test]
     fn the_end_of_backups_needs_consent() {
         let doubts = |old: &str, new: &str| {
-            let [old, new] =
-                [old, new].map(|text| Values::from([("backup-to".into(), Text(text.into()))]));
+            let [old, new] = [old, new]
+                .map(|text| Values::from([("backup-to".into(), SecretText(text.into()))]));
             let mut checked = Checked { changes: vec!["backup-to".into()], ..Checked::default() };
             add(&old, &new, &mut checked).unwrap();
             checked.doubts.len()

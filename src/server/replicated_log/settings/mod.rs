@@ -12,10 +12,11 @@
 use std::collections::BTreeMap;
 
 use super::{LogEngine, refuse_all, sites};
+use crate::domain::SecretText;
 use crate::domain::{ClusterId, Index, NodeId};
 use crate::protocol::content::mail::MailSettings;
 use crate::protocol::content::settings::{
-    NONE, PUSH, RETENTION, Report, Row, Source, Text, Values, is_chat_wide_flag, is_of_provider,
+    NONE, PUSH, RETENTION, Report, Row, Source, Values, is_chat_wide_flag, is_of_provider,
     is_of_stores, is_secret, part_of,
 };
 use crate::protocol::{PeerMessage, RecordType};
@@ -148,9 +149,9 @@ pub(super) fn meet(engine: &mut LogEngine, core: &Core, id: &NodeId, step: &Step
     let mut own = Values::new();
     for [name, value, default] in limits {
         if name == "backup-to" && default != NONE {
-            own.insert(LOCAL_BACKUPS.into(), Text(default));
+            own.insert(LOCAL_BACKUPS.into(), SecretText(default));
         }
-        own.insert(name, Text(value));
+        own.insert(name, SecretText(value));
     }
     if !own.is_empty() {
         step.cm.send_to_node(id, &core.to_peer(PeerMessage::Settings(own)));
@@ -295,7 +296,7 @@ impl InForce {
         let given = self.rows(core).into_iter();
         let given =
             given.filter(|[name, own, default]| own != default && !self.values.contains_key(name));
-        given.map(|[name, own, _]| (name, Text(own))).collect()
+        given.map(|[name, own, _]| (name, SecretText(own))).collect()
     }
 
     /// The chat-wide flags that this machine has been given, without secrets, and the rooms that a restore must spare.
@@ -304,7 +305,7 @@ impl InForce {
         rows.retain(|[name, own, default]| {
             own != default && (is_chat_wide_flag(name) || name == "retain-room") && !is_secret(name)
         });
-        rows.into_iter().map(|[name, own, _]| (name, Text(own))).collect()
+        rows.into_iter().map(|[name, own, _]| (name, SecretText(own))).collect()
     }
 
     /// `None` if the chat sends no mail. The error says what this server lacks for it.
@@ -332,7 +333,7 @@ impl InForce {
     /// All values on this server, if the chat had these `values`.
     fn effective(&self, core: &Core, values: &Values) -> Values {
         let mut all: Values =
-            self.rows(core).into_iter().map(|[name, own, _]| (name, Text(own))).collect();
+            self.rows(core).into_iter().map(|[name, own, _]| (name, SecretText(own))).collect();
         all.extend(values.clone());
         all
     }

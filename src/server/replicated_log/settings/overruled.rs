@@ -65,14 +65,15 @@ fn reason(name: &str, all: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::content::settings::Text;
+    use crate::domain::SecretText;
 
     /// The reason for the first of the `settings`, such as `registration=open passwords=no`.
     fn reason_in(settings: &str) -> Option<String> {
         let defaults = Rules::default().texts().into_iter();
-        let mut all: Values = defaults.map(|(name, text)| (name.into(), Text(text))).collect();
+        let mut all: Values =
+            defaults.map(|(name, text)| (name.into(), SecretText(text))).collect();
         let given = settings.split(' ').filter_map(|setting| setting.split_once('='));
-        all.extend(given.map(|(name, text)| (name.into(), Text(text.into()))));
+        all.extend(given.map(|(name, text)| (name.into(), SecretText(text.into()))));
         reason(settings.split('=').next().unwrap(), &all)
     }
 

@@ -4,8 +4,9 @@
 
 use super::{LogEngine, cluster_of};
 use crate::domain::ClusterId;
+use crate::domain::SecretText;
 use crate::protocol::Message;
-use crate::protocol::content::settings::{PUSH, Text};
+use crate::protocol::content::settings::PUSH;
 use crate::server::chat_state::settings::{Choice, SettingsEntry};
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -19,7 +20,7 @@ pub(super) fn missing_choice(engine: &LogEngine, core: &Core) -> Option<Choice> 
         && engine.storage.pushes.subscribed.range(..=original.last).next().is_some();
     is_missing.then(|| Choice {
         stamp: original.restored_ms,
-        text: Some(Text("yes".into())),
+        text: Some(SecretText("yes".into())),
         of: Some(original.cluster),
     })
 }

@@ -188,5 +188,5 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Incoming { user, .. }: Incomin
     } else {
         text!("the account {user} belongs to the site {site}", user, site = home)
     };
-    Err(Refusal { site_url, ..error.because(Cause::AccountElsewhere).saying(text) }.into())
+    Err(Refusal { site_url, ..error.because(Cause::AccountElsewhere).saying(text) })
 }

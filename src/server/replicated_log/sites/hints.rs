@@ -76,7 +76,7 @@ pub(crate) fn hear(engine: &mut LogEngine, core: &mut Core, packet: &Packet, ste
     match packet {
         Packet::Report(report) => engine.services.sites.report.clone_from(report),
         Packet::Online(site, users) => {
-            core.presence.elsewhere.note(site.clone(), users.clone(), step.now + 2 * REPEAT)
+            core.presence.elsewhere.note(site.clone(), users.clone(), step.now + 2 * REPEAT);
         }
         _ => {}
     }

@@ -137,7 +137,7 @@ impl Localiser<'_, '_> {
             return Some(());
         }
         let said = storage.messages.message(room_id, row.target).ok()?;
-        let Some(said) = said.filter(|said| said.is_chat()) else {
+        let Some(said) = said.filter(Message::is_chat) else {
             files.clear();
             return Some(());
         };

@@ -484,10 +484,8 @@ fn what_cannot_be_read_or_came_from_oneself_is_ignored() {
         r#"{"type":"METADATA_UPDATE","sender_id":"n3","content":{"kind":"request","room_id":"a"}}"#,
         r#"{"type":"CHAT","sender_id":"n1","content":{"kind":"request","room_id":"a"}}"#,
     ] {
-        let msg = Envelope::deserialize(raw).unwrap();
-        cluster.step("n3", |store, view, cm| {
-            store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
-        });
+        let Ok(msg) = PeerMessage::of_ring(&Envelope::deserialize(raw).unwrap()) else { continue };
+        cluster.step("n3", |store, view, cm| store.handle_message(&msg, view, cm));
     }
     assert_eq!(cluster.sent(), []);
     assert_eq!(map(cluster.store("n3").room_locations()), "");

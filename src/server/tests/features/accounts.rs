@@ -255,7 +255,7 @@ fn an_invitation_lets_its_owner_choose_a_password_once() {
     assert_eq!(cluster.manage("n1", &add("alice")), ["ACCOUNT"]);
     assert_eq!(cluster.manage("n1", &add("alice")), ["ACCOUNT"], "the same request again");
     let choose = |session: &str, new_password: Option<&str>| ClientJoin {
-        new_password: new_password.map(String::from),
+        new_password: new_password.map(Into::into),
         ..with_password(session, &invitation.reveal())
     };
     let alice = hello(&mut cluster, "alice", &choose("s", None));

@@ -109,7 +109,11 @@ fn keys_and_access_lists_do_not_fill_the_log() {
     cluster.start(config);
     cluster.advance(3000);
     let eve = cluster.client("n1", "eve");
-    cluster.join(&eve, "lobby", JoinRoom { key: Some("k".repeat(10_000)), ..JoinRoom::default() });
+    cluster.join(
+        &eve,
+        "lobby",
+        JoinRoom { key: Some("k".repeat(10_000).into()), ..JoinRoom::default() },
+    );
     assert!(entries(&cluster, "n1").iter().all(|entry| entry.serialize().len() < 1000));
     let told = ["a", "b", "a"].map(|room| {
         let (room, change) = (room.parse().unwrap(), AccessChange::Private);

@@ -51,7 +51,7 @@ pub(super) fn next_part(
             Item::Deletion { of, .. } => part.deleted.push(of),
             Item::Change { seq, of } if store.details(room_id, seq)?.cause == Some(Cause::Edit) => {
                 let found = with_file_names(store, room_id, of)?;
-                let found = found.filter(|msg| msg.is_chat());
+                let found = found.filter(Message::is_chat);
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
                 part.edited.extend(found.map(|msg| (of, msg)));
             }

@@ -146,7 +146,7 @@ impl Caller for Running<'_> {
                 return Ok(Loaded::TooLate);
             }
             let found = engine.storage.messages.message(room_id, seq)?;
-            let chat = found.filter(|msg| msg.is_chat());
+            let chat = found.filter(crate::protocol::Message::is_chat);
             let Some(chat) = chat else { return Ok(Loaded::Gone) };
             let files = parts::file_names(engine.storage.messages.history(), &chat, seq)?;
             Ok(Loaded::Message(as_shown(&chat).into(), files))

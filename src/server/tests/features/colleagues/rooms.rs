@@ -143,7 +143,7 @@ fn only_its_moderator_lets_others_into_a_private_room_and_they_are_told() {
     let guest = team.cluster.member("n1", "eve", "lobby");
     for kind in ["CREATE", "INVITE", "FOLLOW", "READ_THREAD", "ROOMS", "INBOX"] {
         assert_eq!(
-            team.refused(&guest, kind, "lobby", json!({"user": "bob"})),
+            team.refused(&guest, kind, "lobby", json!({"user": "bob", "index": 1, "up_to": 1})),
             "NOT_ALLOWED",
             "{kind}"
         );
