@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::domain::NodeId;
-use crate::protocol::content::ClusterStatus;
+use crate::domain::content::ClusterStatus;
 
 pub(crate) mod address;
 pub(crate) mod certificates;

@@ -10,7 +10,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 
 use super::records::Post;
-use crate::protocol::content::import::PostKey;
+use crate::domain::content::import::PostKey;
 
 /// Where a post is in the file.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,9 @@
 //! slow, so plain CHATs share one string.
 
 use super::tcp_connection::Party;
-use crate::protocol::{Chat, Envelope, Malformed, Message, Refusal, Request, check_envelope};
+use crate::domain::message::check_envelope;
+use crate::domain::{Chat, Message};
+use crate::error::RequestError;
 
 /// The frames that a connection brought with one read.
 #[derive(Debug, Default)]
@@ -29,9 +31,8 @@ enum Frame {
         start: usize,
         ends: [usize; 4],
     },
-    Message(Box<Envelope>),
-    Request(Box<Message<Request>>),
-    Fault(Malformed),
+    Message(Box<Message>),
+    Fault(Box<RequestError>),
 }
 
 /// A frame that was received.
@@ -40,11 +41,9 @@ pub enum Inbound<'a> {
     /// A CHAT with all its fields.
     Chat(Chat<'a>),
     /// Any other message.
-    Message(&'a Envelope),
-    /// What a gateway in this process asks for.
-    Request(&'a Message<Request>),
+    Message(&'a Message),
     /// The error in an invalid frame.
-    Fault(&'a Message<Refusal>),
+    Fault(&'a RequestError),
 }
 
 impl Batch {
@@ -74,7 +73,6 @@ impl Batch {
         Some(match self.frames.get(index)? {
             Frame::Chat { start, ends } => Inbound::Chat(self.chat(*start, ends)),
             Frame::Message(msg) => Inbound::Message(msg),
-            Frame::Request(msg) => Inbound::Request(msg),
             Frame::Fault(error) => Inbound::Fault(error),
         })
     }
@@ -110,22 +108,14 @@ impl Batch {
         if let Some(chat) = plain {
             return self.push_chat(&chat);
         }
-        self.push(Envelope::receive(frame));
+        self.push(Message::decode(frame).and_then(|msg| msg.check_id().map(|()| msg)));
     }
 
     /// Appends a message, or the error in one.
-    pub fn push(&mut self, item: Result<Envelope, Malformed>) {
+    pub fn push(&mut self, item: Result<Message, RequestError>) {
         match item {
             Ok(msg) => self.frames.push(Frame::Message(msg.into())),
-            Err(error) => self.frames.push(Frame::Fault(error)),
-        }
-    }
-
-    /// Appends the request of a gateway.
-    pub(crate) fn push_request(&mut self, request: Message<Request>) {
-        match Chat::of(&request) {
-            Some(chat) => self.push_chat(&chat),
-            None => self.frames.push(Frame::Request(request.into())),
+            Err(error) => self.frames.push(Frame::Fault(error.into())),
         }
     }
 
@@ -143,25 +133,21 @@ impl Batch {
     }
 
     /// The error of the last frame, if it closes the connection.
-    pub(crate) fn closing_fault(&self) -> Option<&Refusal> {
+    pub(crate) fn closing_fault(&self) -> Option<&RequestError> {
         match self.frames.last() {
-            Some(Frame::Fault(error)) => {
-                Some(&error.content).filter(|refusal| refusal.code.closes())
-            }
+            Some(Frame::Fault(error)) => Some(&**error).filter(|error| error.closes()),
             _ => None,
         }
     }
 }
 
-#[cfg(any(test, fuzzing))]
 impl Inbound<'_> {
     /// A copy of the message, or the error.
-    pub(crate) fn to_message(&self) -> Result<Envelope, Malformed> {
+    pub(crate) fn to_message(&self) -> Result<Message, RequestError> {
         match self {
-            Self::Chat(chat) => Ok(chat.to_message().to_envelope()),
+            Self::Chat(chat) => Ok(chat.to_message()),
             Self::Message(msg) => Ok((*msg).clone()),
-            Self::Request(msg) => Ok(msg.to_envelope()),
-            Self::Fault(error) => Err((*error).clone().into()),
+            Self::Fault(error) => Err((*error).clone()),
         }
     }
 }
@@ -169,9 +155,12 @@ impl Inbound<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::Kind;
 
-    fn chat(id: &str, text: &str) -> Envelope {
-        Envelope::typed("CHAT", "alice").with_id(id).in_room("lobby").with_content(text)
+    fn chat(id: &str, text: &str) -> Message {
+        let mut msg = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
+        msg.content = text.into();
+        msg
     }
 
     #[test]
@@ -188,7 +177,7 @@ mod tests {
         let seen: Vec<_> = batch.iter().map(|frame| frame.to_message()).collect();
         assert_eq!(seen[..3], msgs.map(Ok));
         assert!(seen[3].is_err() && seen[4].is_err() && batch.len() == 5);
-        assert_eq!(batch.closing_fault().map(|fault| fault.code.as_str()), Some("INVALID_JSON"));
+        assert_eq!(batch.closing_fault().map(RequestError::code), Some("INVALID_JSON"));
         let texts = |first| batch.chats(first).map(|chat| chat.text).collect::<Vec<_>>();
         assert_eq!((texts(0), texts(1), texts(2)), (vec!["hello", ""], vec![""], vec![]));
         assert!(batch.get(5).is_none());

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 
 use super::tcp_connection::TCPConnection;
 use super::transport::ConnId;
-use crate::protocol::Frame;
+use crate::domain::Frame;
 
 /// How often a connection gets the frames that its client is not waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,8 +2,10 @@
 //!
 //! [`ConnectionManager`](super::ConnectionManager) implements it with sockets, and an [`Outbox`] records messages for
 //! unit tests. The simulator delivers them from a queue. No method blocks, fails or calls back. A message to a node
-//! that is not connected is lost, and each [`PeerMessage`] documents what repairs that. Messages to the same node
+//! that is not connected is lost, and each [`Kind`] documents what repairs that. Messages to the same node
 //! arrive in the order in which they were sent. If the connection breaks, a message and all later ones are lost.
+//!
+//! [`Kind`]: crate::domain::Kind
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,20 +16,19 @@ use parking_lot::Mutex;
 
 use super::frames::Frames;
 use super::pacer::Pace;
-use crate::domain::NodeId;
-use crate::protocol::content::Limit;
-use crate::protocol::{Envelope, Event, Frame, Message, PeerMessage};
+use crate::domain::content::Limit;
+use crate::domain::{Frame, Message, NodeId};
 
 /// Sends messages to servers.
 pub trait Transport {
     /// Queues `msg` for the server `node_id`. The message is lost if there is no connection to it.
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>);
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message);
 
     /// [`send_to_node`](Self::send_to_node) for a message that is serialised already.
     fn send_frame_to_node(&self, node_id: &NodeId, frame: &Frame);
 
     /// Queues `msg` for every connected server.
-    fn broadcast_to_all(&self, msg: &Message<PeerMessage>);
+    fn broadcast_to_all(&self, msg: &Message);
 }
 
 /// The id of a connection in this process. Ids are never reused.
@@ -50,13 +51,6 @@ impl fmt::Display for ConnId {
 pub trait Network: Transport {
     /// Queues one serialised message on a connection to a server or a client.
     fn send_to_conn(&self, conn: ConnId, frame: &Frame);
-
-    /// Queues `event` for one client, and returns its size in bytes. A gateway in this process gets the value, and not its JSON.
-    fn send_event(&self, conn: ConnId, event: Message<Event>) -> usize {
-        let frame = event.to_frame();
-        self.send_to_conn(conn, &frame);
-        frame.len()
-    }
 
     /// Queues `frames`, in this order, on each of `conns`.
     fn send_to_conns(&self, conns: &[ConnId], frames: Frames) {
@@ -152,7 +146,7 @@ pub trait Network: Transport {
     fn dial(&self, address: &str);
 
     /// Sends `msg` to `to` over UDP, or broadcasts it to the discovery port when `to` is `None`.
-    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>);
+    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>);
 }
 
 /// The local address of each connection of an [`Outbox`].
@@ -172,11 +166,11 @@ pub struct Outbox {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Sent {
     /// `send_to_node`.
-    ToNode(NodeId, Envelope),
+    ToNode(NodeId, Message),
     /// `broadcast_to_all`.
-    ToAll(Envelope),
+    ToAll(Message),
     /// `send_to_conn`, decoded again.
-    ToConn(ConnId, Envelope),
+    ToConn(ConnId, Message),
     /// `close`.
     Close(ConnId),
     /// `resume`.
@@ -188,7 +182,7 @@ pub enum Sent {
     /// `dial`.
     Dial(String),
     /// `send_udp`.
-    Udp(Envelope, Option<SocketAddr>),
+    Udp(Message, Option<SocketAddr>),
 }
 
 impl Outbox {
@@ -214,7 +208,7 @@ impl Outbox {
     }
 
     /// Like [`take`](Self::take), but returns only the messages to servers. `None` means all servers.
-    pub fn take_to_nodes(&self) -> Vec<(Option<NodeId>, Envelope)> {
+    pub fn take_to_nodes(&self) -> Vec<(Option<NodeId>, Message)> {
         let sent = self.take();
         sent.into_iter()
             .filter_map(|sent| match sent {
@@ -231,25 +225,22 @@ impl Outbox {
 }
 
 impl Transport for Outbox {
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>) {
-        self.push(Sent::ToNode(node_id.clone(), msg.to_envelope()));
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message) {
+        self.push(Sent::ToNode(node_id.clone(), msg.clone()));
     }
     fn send_frame_to_node(&self, node_id: &NodeId, frame: &Frame) {
         // Recorded like a message on a connection.
-        self.push(Sent::ToNode(
-            node_id.clone(),
-            Envelope::decode(frame).expect("a serialised message"),
-        ));
+        self.send_to_node(node_id, &Message::decode(frame).expect("a serialised message"));
     }
-    fn broadcast_to_all(&self, msg: &Message<PeerMessage>) {
-        self.push(Sent::ToAll(msg.to_envelope()));
+    fn broadcast_to_all(&self, msg: &Message) {
+        self.push(Sent::ToAll(msg.clone()));
     }
 }
 
 impl Network for Outbox {
     fn send_to_conn(&self, conn: ConnId, frame: &Frame) {
         // Servers send only valid messages, and an Outbox exists in tests only.
-        let msg = Envelope::decode(frame).expect("a serialised message");
+        let msg = Message::decode(frame).expect("a serialised message");
         self.push(Sent::ToConn(conn, msg));
     }
     fn spare_bytes(&self, conn: ConnId) -> usize {
@@ -276,7 +267,7 @@ impl Network for Outbox {
     fn dial(&self, address: &str) {
         self.push(Sent::Dial(address.into()));
     }
-    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>) {
+    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>) {
         self.push(Sent::Udp(msg.clone(), to));
     }
 }
@@ -284,15 +275,15 @@ impl Network for Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::Kind;
 
     #[test]
     fn an_outbox_gives_back_what_was_sent_in_order_and_once() {
         let outbox = Outbox::new();
-        let beat = Message::new("n1", PeerMessage::Heartbeat(Box::default()));
+        let beat = Message::of(Kind::Heartbeat, "n1");
         outbox.send_to_node(&"n2".into(), &beat);
         outbox.broadcast_to_all(&beat);
         outbox.close(ConnId(7));
-        let beat = beat.to_envelope();
         let expected =
             [Sent::ToNode("n2".into(), beat.clone()), Sent::ToAll(beat), Sent::Close(ConnId(7))];
         assert_eq!(outbox.take(), expected);

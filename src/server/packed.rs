@@ -24,8 +24,7 @@ use std::sync::Arc;
 
 pub(super) use rows::{Row, Rows};
 
-use crate::domain::Index;
-use crate::protocol::Message;
+use crate::domain::{Index, Message};
 
 mod rows;
 

@@ -3,8 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
-use roundtable::domain::{Incarnation, NodeId};
-use roundtable::protocol::{Frame, Message};
+use roundtable::domain::{Frame, Incarnation, Message, NodeId};
 use roundtable::server::consensus::raft::RaftNode;
 use roundtable::server::{ServerNode, planted};
 use roundtable::storage::history::{BlockSource, BlockStore, Job, MemoryStore};
@@ -269,7 +268,7 @@ impl Disk {
 
 fn decode(record: &Frame) -> Message {
     // A server wrote these records, so they are valid.
-    Message::read(record).expect("a record that was written")
+    Message::decode(record).expect("a record that was written")
 }
 
 impl Storage for Disk {
@@ -325,10 +324,10 @@ impl Storage for Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use roundtable::protocol::RecordType;
+    use roundtable::domain::MessageType;
 
     fn record(number: u64) -> Message {
-        let mut record = Message::of(RecordType::Chat, "alice");
+        let mut record = Message::new(MessageType::Chat, "alice");
         record.seq = Some(number);
         record
     }

@@ -4,8 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use roundtable::domain::NodeId;
-use roundtable::protocol::Envelope;
+use roundtable::domain::{Message, NodeId};
 
 /// The directions that are cut between machines, which have ids of the type `H`.
 #[derive(Debug)]
@@ -71,7 +70,7 @@ pub(crate) struct Flight {
     /// The receiver.
     pub(crate) to: NodeId,
     /// The message.
-    pub(crate) msg: Envelope,
+    pub(crate) msg: Message,
 }
 
 /// All messages in flight, in the order in which they were sent.
@@ -83,7 +82,7 @@ pub(crate) struct Wires {
 
 impl Wires {
     /// Sends a message.
-    pub(crate) fn send(&mut self, from: &NodeId, to: &NodeId, msg: Envelope) {
+    pub(crate) fn send(&mut self, from: &NodeId, to: &NodeId, msg: Message) {
         self.flights.push(Flight { from: from.clone(), to: to.clone(), msg });
     }
 

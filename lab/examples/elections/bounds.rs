@@ -14,9 +14,8 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use fastrand::Rng;
-use roundtable::domain::{Incarnation, NodeId};
+use roundtable::domain::{Incarnation, Message, NodeId};
 use roundtable::network::transport::Outbox;
-use roundtable::protocol::{Envelope, PeerMessage};
 use roundtable::server::election::{Election, ElectionModule, ElectionTiming};
 
 use crate::race::{bully, id};
@@ -91,7 +90,7 @@ struct Ring {
     ids: Vec<NodeId>,
     nodes: Vec<ElectionModule>,
     /// At `2 * from` to the left neighbour, at `2 * from + 1` to the right one.
-    queues: Vec<VecDeque<Envelope>>,
+    queues: Vec<VecDeque<Message>>,
     /// The queues that are not empty, in no order.
     busy: Vec<usize>,
     now: Instant,
@@ -145,7 +144,6 @@ impl Ring {
         if self.queues[queue].is_empty() {
             self.busy.swap_remove(chosen);
         }
-        let msg = PeerMessage::of_ring(&msg).expect("a message of the election");
         self.step(to, |node, now, cm| node.handle_message(&msg, now, cm));
     }
 }

@@ -6,14 +6,14 @@ mod server;
 
 use std::time::{Duration, Instant};
 
+use roundtable::domain::raft_content::{AppendEntries, RequestVote};
+use roundtable::domain::{Message, MessageType};
 use roundtable::network::transport::Outbox;
-use roundtable::protocol::content::raft::{AppendEntries, RequestVote};
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::RaftNode;
 
 use crate::moves::{Host, Kind, Move, Wires, id};
 use crate::search::{Record, Simulation};
-use roundtable::protocol::{Envelope, Message, PeerMessage};
 pub(crate) use rules::OWN_TERM_RULE;
 use rules::{Ballot, Rules};
 use server::Server;
@@ -38,11 +38,7 @@ pub(crate) struct Rafts {
 
 impl Rafts {
     /// Lets `host` act and its disk sync, and checks the result. Returns what it sent.
-    fn step(
-        &mut self,
-        host: Host,
-        act: impl FnOnce(&mut RaftNode, &Step),
-    ) -> Vec<(Host, Envelope)> {
+    fn step(&mut self, host: Host, act: impl FnOnce(&mut RaftNode, &Step)) -> Vec<(Host, Message)> {
         let outbox = Outbox::new();
         let committed = self.servers[host].node.committed();
         self.servers[host].step(self.now, &outbox, act);
@@ -54,12 +50,11 @@ impl Rafts {
         for msg in self.wires.take(from, to) {
             let ballot = Ballot::of(from, &msg, &self.servers[to]);
             let log = self.servers[to].terms();
-            let content = PeerMessage::of_log(&msg).expect("servers send what can be read").content;
             let sent = self.step(to, |node, step| {
-                node.handle_message(&id(from), content, step).expect("servers send what is valid");
+                node.handle_message(&id(from), &msg, step).expect("servers send what can be read");
             });
             let server = &mut self.servers[to];
-            if msg.type_name() == "APPEND_ENTRIES"
+            if msg.message_type == MessageType::AppendEntries
                 && matches!(msg.content.parse(), Ok(AppendEntries::Request { .. }))
             {
                 server.hears_leader = true;
@@ -67,7 +62,8 @@ impl Rafts {
             if server.terms() != log && !server.leads() {
                 self.record.tell(format!("{} gets entries from {}: {server}", id(to), id(from)));
             }
-            let mut answers = sent.iter().filter(|it| it.1.type_name() == "REQUEST_VOTE");
+            let mut answers =
+                sent.iter().filter(|it| it.1.message_type == MessageType::RequestVote);
             let answer = answers.find_map(|(_, msg)| msg.content.parse().ok());
             if let (Some(ballot), Some(RequestVote::Answer { vote_granted, .. })) = (ballot, answer)
             {
@@ -106,7 +102,7 @@ impl Rafts {
             self.now += TICK;
             for host in 0..self.servers.len() {
                 let sent = self.step(host, RaftNode::tick);
-                if !sent.iter().any(|(_, msg)| msg.type_name() == "REQUEST_VOTE") {
+                if !sent.iter().any(|(_, msg)| msg.message_type == MessageType::RequestVote) {
                     continue;
                 }
                 self.record.tell(format!("the timer of {} expires, and it campaigns", id(host)));
@@ -151,7 +147,8 @@ impl Rafts {
 
     fn write(&mut self, host: Host, bytes: usize) {
         if self.servers[host].leads() {
-            let chat = Message::chat("alice", "x".repeat(bytes));
+            let mut chat = Message::new(MessageType::Chat, "alice");
+            chat.content = "x".repeat(bytes).as_str().into();
             let index = self.servers[host].node.last() + 1;
             self.record.tell(format!("{} appends a message as entry {index}", id(host)));
             self.step(host, |node, step| _ = node.propose(chat, step));

@@ -5,10 +5,9 @@ use jiff::ZonedDateTime;
 use super::{TerminalClient, now};
 use crate::cli::command::Since;
 use crate::cli::window::Numbered;
-use crate::protocol::Request;
-use crate::protocol::content::InboxRequest;
-use crate::protocol::content::home::{CardChange, Mark, Marking, Pin};
-use crate::protocol::content::quiet::QuietHours;
+use crate::domain::content::home::{CardChange, Mark, Marking, Pin};
+use crate::domain::content::quiet::QuietHours;
+use crate::domain::{Kind, Message};
 
 impl TerminalClient {
     /// `/pin`, `/save`, `/follow`, their opposites, and `/unread`.
@@ -17,9 +16,9 @@ impl TerminalClient {
             return Err(format!("use /{word} #3"));
         };
         let remove = word.starts_with("un") && word != "unread";
-        let marked = |mark| Request::Mark(Mark { mark, index, remove });
+        let marked = |mark| Message::of(Kind::Mark, "").with_content(&Mark { mark, index, remove });
         let request = match word {
-            "pin" | "unpin" => Request::Pin(Pin { index, remove }),
+            "pin" | "unpin" => Message::of(Kind::Pin, "").with_content(&Pin { index, remove }),
             "save" | "unsave" => marked(Marking::Saved),
             "follow" | "unfollow" => marked(Marking::Followed),
             _ => marked(Marking::Unread),
@@ -32,12 +31,12 @@ impl TerminalClient {
 
     pub(super) fn favour(&self, remove: bool) -> Result<(), String> {
         let mark = Mark { mark: Marking::Favourite, index: 0, remove };
-        self.request(Request::Mark(mark).in_room(self.here()?))
+        self.request(Message::of(Kind::Mark, "").in_room(self.here()?).with_content(&mark))
     }
 
     pub(super) fn show_marked(&self, are_pins: bool) -> Result<(), String> {
         let room = if are_pins { self.here()? } else { String::new() };
-        self.request(Request::Marked(InboxRequest::default()).in_room(room))
+        self.request(Message::of(Kind::Marked, "").in_room(room))
     }
 
     /// `/doing` and `/quiet`.
@@ -47,7 +46,7 @@ impl TerminalClient {
             _ => quiet_time(argument, &now(&self.client))
                 .ok_or("use /quiet 2h, /quiet 22:00-07:00 Europe/Berlin, or /quiet off")?,
         };
-        self.request(Request::Profile(change.into()))
+        self.request(Message::of(Kind::Profile, "").with_content(&change))
     }
 }
 

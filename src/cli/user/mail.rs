@@ -2,14 +2,13 @@
 
 use crate::cli::connect::Servers;
 use crate::client::status_query::ask;
-use crate::domain::email::Email;
+use crate::domain::content::mail::{Email, MailAnswer, MailRequest};
 use crate::domain::ids::Name;
+use crate::domain::{Kind, Message};
 use crate::error::StartError;
-use crate::protocol::Request;
-use crate::protocol::content::mail::{MailAnswer, MailRequest};
 
-fn request(servers: &Servers, request: MailRequest) -> Result<MailAnswer, StartError> {
-    let msg = Request::Mail(request).with_id("mail");
+fn request(servers: &Servers, request: &MailRequest) -> Result<MailAnswer, StartError> {
+    let msg = Message::of(Kind::Mail, "").with_id("mail").with_content(request);
     Ok(servers.ask(|address, tls| ask(address, &msg, tls))?)
 }
 
@@ -17,7 +16,7 @@ fn request(servers: &Servers, request: MailRequest) -> Result<MailAnswer, StartE
 pub(in crate::cli) fn check(servers: &Servers) -> Result<(), StartError> {
     let reason =
         "nothing was changed; this chat sends no mail until it has the setting smtp-server";
-    let is_offered = request(servers, MailRequest::Show)?.offered;
+    let is_offered = request(servers, &MailRequest::Show)?.offered;
     is_offered.then_some(()).ok_or_else(|| StartError::Other(reason.into()))
 }
 
@@ -26,7 +25,7 @@ pub(in crate::cli) fn invite(
     name: &Name,
     email: Email,
 ) -> Result<(), StartError> {
-    request(servers, MailRequest::Invite { name: name.clone(), email }).map(drop).map_err(|error| {
+    request(servers, &MailRequest::Invite { name: name.clone(), email }).map(drop).map_err(|error| {
         StartError::Other(format!(
             "{name} may get no mail: {error}; repeat it with: roundtable user passwd {name} --mail ADDRESS"
         ))

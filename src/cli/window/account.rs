@@ -8,15 +8,14 @@ use super::listing::{Listing, Progress};
 use super::{Errand, UNREAD_MAX, Window};
 use crate::cli::render::{columns, counted, plain};
 use crate::client::Delivery;
-use crate::domain::Index;
-use crate::domain::ids::{partner, partners};
-use crate::domain::shown_names::key_of;
-use crate::protocol::content::bots::BotCommands;
-use crate::protocol::content::{
+use crate::domain::content::bots::BotCommands;
+use crate::domain::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadPosition, ReadThread,
     Reason, RoomList, StatusRequest,
 };
-use crate::protocol::{Message, Request};
+use crate::domain::ids::{partner, partners};
+use crate::domain::shown_names::key_of;
+use crate::domain::{Index, Kind, Message};
 
 /// The most rooms that are joined in the background. Mentions in the others are shown, too.
 const BACKGROUND_MAX: usize = 50;
@@ -82,33 +81,30 @@ impl Account {
     }
 
     /// The requests that move the markers.
-    pub(super) fn take_markers(&mut self) -> Vec<Message<Request>> {
+    pub(super) fn take_markers(&mut self) -> Vec<Message> {
         let markers = self.rooms.is_some().then(|| std::mem::take(&mut self.markers));
         let request = |((room, thread), read): ((String, Option<Index>), ReadPosition)| match thread
         {
-            Some(index) => {
-                Request::ReadThread(ReadThread { index, up_to: read.up_to.unwrap_or(0) })
-                    .in_room(room)
-            }
-            None => Request::Read(read).in_room(room),
+            Some(index) => Message::of(Kind::ReadThread, "")
+                .in_room(room)
+                .with_content(&ReadThread { index, up_to: read.up_to.unwrap_or(0) }),
+            None => Message::of(Kind::Read, "").in_room(room).with_content(&read),
         };
         markers.into_iter().flatten().map(request).collect()
     }
 
     /// The other requests that are due.
-    pub(super) fn requests(&mut self) -> Vec<Message<Request>> {
+    pub(super) fn requests(&mut self) -> Vec<Message> {
         let joined = self.rooms.is_some().then(|| std::mem::take(&mut self.joined));
         let new = joined.iter().flatten().filter(|it| !self.room(it).is_some_and(|it| it.followed));
-        let mut requests: Vec<Message<Request>> =
-            new.map(|room| follow(room, Follow::default())).collect();
-        requests
-            .extend(self.listing.begins().then(|| Request::Rooms(StatusRequest::default()).into()));
+        let mut requests: Vec<Message> = new.map(|room| follow(room, Follow::default())).collect();
+        requests.extend(self.listing.begins().then(|| Message::of(Kind::Rooms, "")));
         requests
     }
 }
 
-fn follow(room: &str, follow: Follow) -> Message<Request> {
-    Request::Follow(follow).in_room(room)
+fn follow(room: &str, follow: Follow) -> Message {
+    Message::of(Kind::Follow, "").in_room(room).with_content(&follow)
 }
 
 fn replies(room: &ListedRoom) -> u64 {
@@ -148,7 +144,7 @@ impl Window {
             Progress::Complete(rooms) => rooms,
             Progress::After(after) => {
                 let asked = StatusRequest { after: Some(after) };
-                self.ask(Request::Rooms(asked));
+                self.ask(Message::of(Kind::Rooms, "").with_content(&asked));
                 return String::new();
             }
         };
@@ -156,7 +152,7 @@ impl Window {
         let former = self.account.rooms.replace(by_name);
         self.open_first_room();
         self.follow_list(&rooms, former.as_ref());
-        self.ask(Request::Inbox(InboxRequest::default()));
+        self.ask(Message::of(Kind::Inbox, ""));
         if self.account.listing.shows() {
             return self.rooms_table(&rooms);
         }
@@ -308,7 +304,7 @@ impl Window {
             return Err("there are no older ones; /mentions shows the newest".into());
         }
         self.account.shows_inbox = !is_older;
-        self.ask(Request::Inbox(InboxRequest { before }));
+        self.ask(Message::of(Kind::Inbox, "").with_content(&InboxRequest { before }));
         Ok(())
     }
 

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::cli::render::plain;
-use crate::domain::Index;
+use crate::domain::content::{SharedFile, Update};
 use crate::domain::formatting::unformatted;
-use crate::protocol::Post;
-use crate::protocol::content::{SharedFile, Update};
+use crate::domain::{ChatText, Index};
 
 /// How many messages keep their numbers, and how many their details.
 const SHOWN_MAX: usize = 2000;
@@ -59,8 +58,8 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    /// Gives `message` a number, unless it has one. `post` is that of its CHAT, if it is known.
-    pub(super) fn note(&mut self, message: Numbered, post: Option<&Post>, reader: &str) -> u64 {
+    /// Gives `message` a number, unless it has one. `content` is that of its CHAT, if it is known.
+    pub(super) fn note(&mut self, message: Numbered, content: Option<&str>, reader: &str) -> u64 {
         let at = self.messages.iter().rposition(|known| known.index == message.index);
         let at = at.unwrap_or_else(|| {
             if self.messages.len() >= SHOWN_MAX {
@@ -71,7 +70,7 @@ impl Shown {
             self.messages.len() - 1
         });
         let known = &mut self.messages[at];
-        if let Some(words) = post.map(Post::text) {
+        if let Some(words) = content.map(|content| ChatText::parse(content).text) {
             let kept = if known.sender == reader { usize::MAX } else { 4 * QUOTED_CHARS_MAX };
             known.words = words.chars().take(kept).collect();
         }

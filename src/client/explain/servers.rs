@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Condition, NamedFinding, ServerAnswer, names};
-use crate::domain::NodeId;
+use crate::domain::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
 use crate::domain::timestamp::ago;
-use crate::protocol::Cause;
-use crate::protocol::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
+use crate::domain::{Cause, NodeId};
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
+use crate::domain::{Cause, ErrorReply};
 use crate::gateway::web::response::Response;
-use crate::protocol::{Cause, Code, Refusal};
 
 /// Why a request has failed.
 #[derive(Clone, Debug)]
-pub(super) struct ApiError(Refusal);
+pub(super) struct ApiError(ErrorReply);
 
 const TRY_AGAIN: &str = "Repeat the request, here or at another server. \
     A change may have been made: with an Idempotency-Key, a message is stored once.";
@@ -16,7 +16,7 @@ impl ApiError {
     pub(super) fn new(code: &str, reason: impl Into<String>) -> Self {
         let retryable =
             matches!(code, "NOT_READY" | "SESSION_ENDED" | "TOO_MANY_REQUESTS" | "STORAGE_FULL");
-        Self(Refusal::new(code.into(), reason.into()).retryable_if(retryable))
+        Self(ErrorReply::new(code, reason, retryable))
     }
 
     pub(super) fn invalid(reason: impl Into<String>) -> Self {
@@ -31,7 +31,7 @@ impl ApiError {
     }
 
     pub(super) fn code(&self) -> &str {
-        self.0.code.as_str()
+        &self.0.code
     }
 
     pub(super) fn reason(&self) -> &str {
@@ -39,7 +39,7 @@ impl ApiError {
     }
 
     pub(super) fn cause(&self) -> Cause {
-        self.0.cause
+        self.0.cause()
     }
 
     /// The page of the site that is the account's home, if that is another site.
@@ -98,7 +98,7 @@ impl ApiError {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let Refusal { code, reason, retryable, .. } = &self.0;
+        let ErrorReply { code, reason, retryable, .. } = &self.0;
         json!({ "code": code, "reason": reason, "remedy": self.meaning().1, "retryable": retryable })
     }
 
@@ -113,26 +113,22 @@ impl ApiError {
     }
 }
 
-impl From<Refusal> for ApiError {
-    fn from(mut error: Refusal) -> Self {
-        match error.code {
-            Code::WrongPassword | Code::PasswordNeeded | Code::ChoosePassword => {
-                Self::invalid_token()
-            }
+impl From<ErrorReply> for ApiError {
+    fn from(mut error: ErrorReply) -> Self {
+        match &*error.code {
+            "WRONG_PASSWORD" | "PASSWORD_NEEDED" | "CHOOSE_PASSWORD" => Self::invalid_token(),
             // A visitor needs no membership.
-            Code::NotAMember => {
+            "NOT_A_MEMBER" => {
                 Self::new("NOT_FOUND", "there is no such room, or this account may not enter it")
             }
-            Code::SessionMoved
-            | Code::SessionExpired
-            | Code::HelloTimeout
-            | Code::ClientTimeout => {
+            "SESSION_MOVED" | "SESSION_EXPIRED" | "HELLO_TIMEOUT" | "CLIENT_TIMEOUT" => {
                 (error.code, error.retryable) = ("SESSION_ENDED".into(), true);
                 Self(error)
             }
             // Other clients would repeat it at once, at the next server.
-            Code::ChangeRefused if error.cause == Cause::SiteUnavailable => {
-                Self(error.retryable_if(true))
+            "CHANGE_REFUSED" if error.cause() == Cause::SiteUnavailable => {
+                error.retryable = true;
+                Self(error)
             }
             _ => Self(error),
         }
@@ -145,7 +141,7 @@ mod tests {
 
     fn refused(reason: &str, cause: &str) -> ApiError {
         let content = json!({ "code": "CHANGE_REFUSED", "reason": reason, "cause": cause });
-        serde_json::from_value::<Refusal>(content).unwrap().into()
+        serde_json::from_value::<ErrorReply>(content).unwrap().into()
     }
 
     #[test]

@@ -5,15 +5,13 @@ use super::client::Updates;
 use super::further_lines::index_of;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
-use crate::domain::Index;
+use crate::domain::content::{Edit, HistoryPage, HistoryRequest, React};
 use crate::domain::emoji::as_reaction;
-use crate::protocol::content::controls::Revision;
-use crate::protocol::content::{HistoryPage, HistoryRequest, React, Typing};
-use crate::protocol::{OptIn, Request, TextKind};
+use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 
 /// The notices that the gateway asks for.
-pub(super) const NOTICES: [OptIn; 5] =
-    [OptIn::Site, OptIn::Update, OptIn::Typing, OptIn::Rooms, OptIn::People];
+pub(super) const NOTICES: [Kind; 5] =
+    [Kind::Site, Kind::Update, Kind::Typing, Kind::Rooms, Kind::People];
 
 /// Among how many of the last messages EDIT looks for the user's own.
 const SEARCHED_MAX: u32 = 100;
@@ -30,10 +28,10 @@ impl Session<'_> {
             return Ok(false);
         }
         if line.tag("+typing") == Some("active") {
-            self.tell(Request::Typing(Typing { thread: None }).in_room(room_id));
+            self.tell(Message::of(Kind::Typing, "").in_room(room_id));
         }
         let Some(react) = reaction_of(line) else { return Ok(false) };
-        let request = Request::React(react).in_room(room_id);
+        let request = Message::of(Kind::React, "").in_room(room_id).with_content(&react);
         self.client.expect_updates(Updates::OwnReactions);
         let Ok((_, notices)) = self.ask(request)? else { return Ok(false) };
         if self.capabilities.has("echo-message") {
@@ -52,24 +50,22 @@ impl Session<'_> {
             return Err(self.fail("EDIT", "UNKNOWN_MSGID", &about, "There is no such message"));
         };
         // People leave out the colon before the text.
-        let edit = Revision { index, text: line.params[2..].join(" "), ..Revision::default() };
-        let answer = self.ask(Request::Edit(edit).in_room(room_id))?;
-        answer
-            .map(drop)
-            .map_err(|error| self.fail("EDIT", error.code.as_str(), &about, &error.reason))
+        let edit = Edit { index, text: line.params[2..].join(" ") };
+        let answer = self.ask(Message::of(Kind::Edit, "").in_room(room_id).with_content(&edit))?;
+        answer.map(drop).map_err(|error| self.fail("EDIT", &error.code, &about, &error.reason))
     }
 
     fn last_own(&mut self, room_id: &str) -> Result<Option<Index>, Halt> {
         let mut asked = HistoryRequest { last: Some(SEARCHED_MAX), ..HistoryRequest::default() };
         let mut last = None;
         loop {
-            let answer = self.ask(Request::History(asked.clone()).in_room(room_id))?;
+            let answer = self.request(Kind::History, room_id, &asked)?;
             let page: HistoryPage = content_of(answer).unwrap_or_default();
             let own = page.messages.iter().rfind(|msg| {
-                let said = msg.post();
+                let said = ChatText::parse(msg.content.text());
                 msg.sender_id.eq_ignore_ascii_case(&self.nick)
-                    && said.kind() != TextKind::Topic
-                    && !said.text().is_empty()
+                    && said.kind != TextKind::Topic
+                    && !said.text.is_empty()
             });
             last = own.and_then(|msg| msg.seq).or(last);
             if page.next.is_none() {

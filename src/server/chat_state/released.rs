@@ -10,9 +10,8 @@ use super::rooms::RoomRules;
 use super::rooms::removals::Removal;
 use super::store::{Count, MessageStore, Needs, WhichRooms};
 use super::{Account, Erasure, ReplicatedStorage, Session};
-use crate::domain::{Index, TokenId};
-use crate::protocol::Entry;
-use crate::protocol::content::{Rule, Statistics};
+use crate::domain::content::{Rule, Statistics};
+use crate::domain::{Entry, Index, TokenId};
 
 /// The memory of a session with its copies in snapshots, in bytes.
 const SESSION_BYTES: u64 = 1536;

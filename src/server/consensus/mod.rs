@@ -19,8 +19,7 @@
 //! Source: Ongaro and Ousterhout (2014), section 5.3.
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Index, NodeId};
-use crate::protocol::{Entry, Message};
+use crate::domain::{Entry, Index, Message, NodeId};
 use crate::storage::PackedBytes;
 
 mod entry_log;

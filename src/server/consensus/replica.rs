@@ -11,12 +11,13 @@
 
 use std::ops::{Deref, DerefMut};
 
-use crate::domain::{Address, ClusterId, Index, NodeId};
-use crate::protocol::content::raft::Configuration;
-use crate::protocol::content::{
+use crate::domain::content::{
     Join, JoinAck, Member, MemberRole, OrderStatus, Release, ServerAddress,
 };
-use crate::protocol::{Cause, Message, PeerMessage, Refusal};
+use crate::domain::raft_content::Configuration;
+use crate::domain::request_checks::parse;
+use crate::domain::{Address, Cause, ClusterId, Index, Kind, Message, NodeId};
+use crate::error::RequestError;
 use crate::server::ServerState;
 use crate::server::consensus::founding::{MembershipManager, names};
 use crate::server::consensus::raft::{ChangeRefused, LeaderPolicy, MembershipChange, RaftNode};
@@ -132,15 +133,20 @@ impl LogReplica {
     }
 
     /// Handles JOIN. Any server answers; the leader adds an unknown server as a learner.
-    fn handle_join(&mut self, from: &NodeId, join: Join, step: &Step) -> Result<(), Refusal> {
+    fn handle_join(
+        &mut self,
+        from: &NodeId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), RequestError> {
         let leader = self.node.leader().and_then(|id| {
             let members = self.membership.members()?;
             let address = members.get(&id)?.address.clone();
             Some(ServerAddress { id, address })
         });
-        let member = join.member.clone();
+        let Join { member, .. } = parse(msg)?;
         let removed = self.node.has_removed(from, &member.disk_id);
-        self.membership.handle_join(from, join, leader, removed, step)?;
+        self.membership.handle_join(from, msg, leader, removed, step)?;
         if self.node.configuration().disk_of(from).is_none() {
             let change = MembershipChange::AddLearner {
                 node_id: from.clone(),
@@ -186,35 +192,35 @@ impl LogReplica {
     pub(in crate::server) fn handle_message(
         &mut self,
         from: &NodeId,
-        content: PeerMessage,
+        msg: &Message,
         step: &Step,
-    ) -> Result<(), Refusal> {
-        match content {
-            PeerMessage::Join(join) => self.handle_join(from, join, step)?,
-            PeerMessage::Members(members) => self.membership.handle_members(from, members, step)?,
-            PeerMessage::JoinAck(JoinAck::Joined { members, removed, .. }) => {
+    ) -> Result<(), RequestError> {
+        match msg.kind() {
+            Kind::Join => self.handle_join(from, msg, step)?,
+            Kind::Members => self.membership.handle_members(from, msg, step)?,
+            Kind::Ack => {
+                let JoinAck::Joined { members, removed, .. } = parse(msg)?;
                 if let Some(members) = members {
-                    self.membership.take_valid(from, members, step)?;
+                    self.membership.take_valid(from, msg, members, step)?;
                 }
                 self.told_removed |=
                     removed && self.node.leader().is_none() && self.has_checked(from);
             }
             // The id of the cluster must be in the journal before any entry. The leader sends them again.
-            PeerMessage::AppendEntries(_) | PeerMessage::InstallSnapshot(_)
-                if self.cluster_id().is_none() => {}
-            content => self.node.handle_message(from, content, step)?,
+            Kind::AppendEntries | Kind::InstallSnapshot if self.cluster_id().is_none() => {}
+            _ => self.node.handle_message(from, msg, step)?,
         }
         self.note_log_end();
         Ok(())
     }
 
     /// Refuses other servers until `--recover` has made a new cluster. A leader of the former one would undo the restore.
-    pub(in crate::server) fn check_recovered(&self) -> Result<(), Refusal> {
+    pub(in crate::server) fn check_recovered(&self) -> Result<(), RequestError> {
         let Some(lost) = self.recover.filter(|it| Some(*it) == self.cluster_id()) else {
             return Ok(());
         };
         let reason = format!("the server with --recover is leaving the cluster with id {lost}");
-        Err(Refusal::wrong_cluster(reason))
+        Err(RequestError::WrongCluster { reason })
     }
 
     /// `--recover`: continues as a new cluster with one server. Does nothing if this server's cluster has another id, so the

@@ -7,7 +7,7 @@
 
 use super::planning::PlanQueue;
 use crate::domain::ClusterId;
-use crate::protocol::content::operation::{
+use crate::domain::content::operation::{
     BackupStatus, BucketStatus, DiskStatus, Operation, Order, Ownership, Progress, Skip, Task,
 };
 use crate::storage::objects::Stores;

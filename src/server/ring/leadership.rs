@@ -8,9 +8,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::domain::NodeId;
-use crate::protocol::content::Heartbeat;
-use crate::protocol::{Message, PeerMessage};
+use crate::domain::content::Heartbeat;
+use crate::domain::{Message, NodeId};
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::ring::Ring;
@@ -143,12 +142,7 @@ impl Ring {
     }
 
     /// Handles a METADATA_UPDATE from another server.
-    pub(crate) fn handle_metadata(
-        &mut self,
-        core: &mut Core,
-        msg: &Message<PeerMessage>,
-        step: &Step,
-    ) {
+    pub(crate) fn handle_metadata(&mut self, core: &mut Core, msg: &Message, step: &Step) {
         self.change_hosts(core, step, |store, view| store.handle_message(msg, view, step.cm));
     }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{End, TestCluster};
-use crate::domain::NodeId;
-use crate::protocol::{Envelope, Message};
+use crate::domain::{Message, NodeId};
 
 /// An event in the story of a test ([`TestCluster::story`]).
 pub(in crate::server) enum Event {
@@ -15,9 +14,9 @@ pub(in crate::server) enum Event {
     /// The message is on the server's disk.
     Synced(NodeId, Message),
     /// A server sent a message to another one.
-    Sent(NodeId, NodeId, Envelope),
+    Sent(NodeId, NodeId, Message),
     /// A server sent a message to a client.
-    Told(End, Envelope),
+    Told(End, Message),
     /// A server closed a client's connection.
     Closed(End),
 }

@@ -4,9 +4,8 @@ use std::fs;
 
 use super::old_copies::{IDS, say, start};
 use super::tampered::stopped;
-use crate::domain::{ClusterId, Key};
-use crate::protocol::Message;
-use crate::protocol::content::{JoinAck, MembersContent};
+use crate::domain::content::{JoinAck, MembersContent};
+use crate::domain::{ClusterId, Key, Kind, Message};
 use crate::server::ServerNode;
 use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
@@ -102,7 +101,7 @@ fn a_voter_with_another_disk_cannot_tell_others_that_they_were_removed() {
     IDS[1..].iter().for_each(|id| _ = cluster.crash(id));
     cluster.advance(3000);
     cluster.forged = Some(Box::new(|msg| {
-        if msg.type_name() == "ACK" {
+        if msg.kind() == Kind::Ack {
             let removed = JoinAck::Joined { members: None, leader: None, removed: true };
             *msg = msg.clone().with_content(&removed);
         }

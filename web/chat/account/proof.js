@@ -57,8 +57,7 @@ export function askWithProof(dialog) {
   /** @type {ProvenSession | undefined} */
   let proven;
   dialog.addEventListener("close", () => proven?.end());
-  /** @type {(...request: Parameters<Ask>) => Promise<any>} */
-  const askProven = async (...request) => {
+  return async (...request) => {
     /** @param {{code?: string}} refusal @returns {Promise<object>} */
     const withNewProof = async (refusal) => {
       if (refusal.code !== "PROOF_NEEDED") throw refusal;
@@ -71,5 +70,4 @@ export function askWithProof(dialog) {
       return refusal.code === "PROOF_NEEDED" && proven?.isOpen ? proven.ask(...request).catch(withNewProof) : withNewProof(refusal);
     });
   };
-  return /** @type {Ask} */ (askProven);
 }

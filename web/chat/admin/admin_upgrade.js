@@ -5,7 +5,16 @@ import { element } from "../widgets/dom.js";
 import { fullTime } from "../text/times.js";
 import { asSentence, t, translated } from "../text/language.js";
 
-/** @typedef {import("../../protocol.d.ts").UpgradeStatus} Upgrade */
+/**
+ * `UpgradeStatus` in src/domain/content/upgrade.rs.
+ * @typedef {object} Upgrade
+ * @property {string} version
+ * @property {number} [until_ms]
+ * @property {boolean} [waits_for_clock]
+ * @property {string} [obstacle]
+ * @property {{key: string, values?: import("../text/language.js").Values}} [obstacle_text]
+ * @property {string[]} [held_back]
+ */
 
 /** @param {Upgrade} upgrade */
 function endOfTrial({ until_ms: end, waits_for_clock: waitsForClock }) {

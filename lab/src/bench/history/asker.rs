@@ -11,9 +11,8 @@ use serde_json::{Value, json};
 
 use crate::bench::gather::reason;
 use crate::bench::watch::{Halt, Watch};
-use roundtable::domain::Secret;
-use roundtable::protocol::Envelope;
-use roundtable::protocol::content::{ClientJoin, SearchPage};
+use roundtable::domain::content::{ClientJoin, SearchPage};
+use roundtable::domain::{Message, MessageType, Secret};
 
 /// The room for its own messages.
 const OWN_ROOM: &str = "news";
@@ -87,7 +86,7 @@ impl Asker {
         Err(Halt::failed(format!("a message is not found after {INDEX_LIMIT:?}")))
     }
 
-    fn ask(&mut self, mut request: Value) -> Result<(Envelope, Duration), Halt> {
+    fn ask(&mut self, mut request: Value) -> Result<(Message, Duration), Halt> {
         self.asked += 1;
         let id = format!("{}-{}", self.user, self.asked);
         request["message_id"] = id.as_str().into();
@@ -100,18 +99,18 @@ impl Asker {
             }
             let (body, took) = (line.trim_end().as_bytes(), begin.elapsed());
             let msg =
-                Envelope::decode(body).map_err(|_| Halt::failed(format!("cannot read {line}")))?;
-            match msg.type_name() {
-                "HEARTBEAT" => {
+                Message::decode(body).map_err(|_| Halt::failed(format!("cannot read {line}")))?;
+            match msg.message_type {
+                MessageType::Heartbeat => {
                     self.stream.get_mut().write_all(b"{\"type\":\"HEARTBEAT\"}\n")?;
                 }
-                "ERROR" => {
+                MessageType::Error => {
                     return Err(Halt::failed(format!(
                         "a server refuses {request}: {}",
                         reason(body)
                     )));
                 }
-                "ACK" | "HISTORY" | "SEARCH" if msg.message_id == id => {
+                MessageType::Ack | MessageType::History if msg.message_id == id => {
                     return Ok((msg, took));
                 }
                 _ => {}

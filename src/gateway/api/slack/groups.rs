@@ -5,13 +5,14 @@ use serde_json::{Value, json};
 use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::{TEAM, id_of, name_in};
-use crate::protocol::Request;
-use crate::protocol::content::home::{HomeAnswer, HomeRequest};
+use crate::domain::content::home::{HomeAnswer, HomeRequest};
+use crate::domain::{Kind, Message};
+use crate::gateway::api::bot::content_of;
 
 fn home(method: &mut Method) -> Outcome<HomeAnswer> {
     method.bot.catch_up()?;
-    let request = Request::Home(HomeRequest::default());
-    Ok(method.bot.fetch(request)?)
+    let request = Message::of(Kind::Home, "").with_content(&HomeRequest::default());
+    Ok(content_of(&method.bot.ask(request)?)?)
 }
 
 pub(super) fn members(method: &mut Method) -> Outcome<Value> {

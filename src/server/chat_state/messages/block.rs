@@ -5,9 +5,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Details, Item};
-use crate::domain::Index;
 use crate::domain::columns::keys::hash_of;
-use crate::protocol::Message;
+use crate::domain::{Index, Message};
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{self, BlockId};
 

@@ -6,11 +6,10 @@
 use std::cmp::Reverse;
 
 use super::MessageStorage;
-use crate::domain::Index;
+use crate::domain::content::Deletion;
+use crate::domain::content::audit::{Act, Record};
 use crate::domain::ids::partners;
-use crate::protocol::Message;
-use crate::protocol::content::Deletion;
-use crate::protocol::content::audit::{Act, Record};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
 use crate::server::chat_state::{Denial, Effect, MessageEditor, People};
 
@@ -44,7 +43,7 @@ impl MessageStorage {
                 && deletion.index.is_none_or(|at| said.seq == Some(at))
         });
         let found = found.into_iter().map(|said| (people.is_own(&said, (session, user)), said));
-        found.min_by_key(|(is_own, said)| (!is_own, !is_own && !said.is_chat()))
+        found.min_by_key(|(is_own, said)| (!is_own, !is_own && said.kind() != Kind::Chat))
     }
 
     /// The index of the message that `deletion` means in `room_id`, if it names none, and `sender` is this session of this user. Looks at
@@ -101,7 +100,7 @@ impl MessageEditor<'_> {
             (Some((true, said)), _) | (_, Some(said)) => {
                 (said.seq.unwrap_or_default(), said.sender_id)
             }
-            (Some((false, said)), None) if said.is_chat() => {
+            (Some((false, said)), None) if said.kind() == Kind::Chat => {
                 return Effect::Refused(Denial::NotYours);
             }
             _ => return Effect::Refused(Denial::NotFound),

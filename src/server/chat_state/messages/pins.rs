@@ -6,11 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::MessageStorage;
 use super::details::Details;
-use crate::domain::Index;
+use crate::domain::content::Cause;
+use crate::domain::content::home::Pin;
 use crate::domain::ids::partners;
-use crate::protocol::Message;
-use crate::protocol::content::Cause;
-use crate::protocol::content::home::Pin;
+use crate::domain::{Index, Message};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Denial, MessageEditor, Noted, People};
 

@@ -1,9 +1,8 @@
 //! The members according to the log: each MEMBERS entry takes effect when it is appended (thesis 4.1).
 
-use crate::domain::Index;
-use crate::protocol::Message;
-use crate::protocol::content::MembersContent;
-use crate::protocol::content::raft::Configuration;
+use crate::domain::content::MembersContent;
+use crate::domain::raft_content::Configuration;
+use crate::domain::{Index, Kind, Message};
 
 /// The configurations in the log, each with the index of its entry.
 #[derive(Debug, Default)]
@@ -39,10 +38,12 @@ impl Configurations {
     pub(super) fn appended(&mut self, entry: &Message) {
         let Some(seq) = entry.seq else { return };
         self.cut_after(seq - 1);
-
-        if let Some(configuration) = entry.configuration() {
+        if entry.kind() != Kind::Members {
+            return;
+        }
+        if let Ok(configuration) = entry.content.parse() {
             self.history.push((seq, configuration));
-        } else if let Some(MembersContent::Valid { members }) = entry.members_note() {
+        } else if let Ok(MembersContent::Valid { members }) = entry.content.parse() {
             // The `sequencer` of data format 0 wrote this.
             self.history.push((seq, members.configuration()));
         }

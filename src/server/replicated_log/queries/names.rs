@@ -1,17 +1,16 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
-use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
+use serde::Deserialize;
+
+use super::{Core, Engine, Handled, LogEngine, Reader, Request};
+use crate::domain::content::Role;
+use crate::domain::content::bots::Moment;
+use crate::domain::content::resolve::{ID_MARK, Meaning, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{Name, partners};
-use crate::domain::input::name::ID_MARK;
-use crate::domain::sentence::text;
+use crate::domain::refusal_text::text;
+use crate::domain::request_checks::{invalid, parse};
 use crate::domain::shown_names::key_of;
-use crate::protocol::content::Role;
-use crate::protocol::content::bots::MomentRequest;
-use crate::protocol::content::reach::ReachRequest;
-use crate::protocol::content::resolve::{
-    Meaning, Prefer, Resolve, ResolveRequest, Resolved, Sought,
-};
-use crate::protocol::{Event, Refusal};
+use crate::domain::{RefusedRequest, RequestError};
 use crate::server::chat_state::Denial;
 use crate::server::replicated_log::is_used;
 
@@ -22,28 +21,59 @@ const FOUND_MAX: usize = 20;
 /// Comparing this many titles is as much work as one item of an answer.
 const TITLES_PER_ITEM: usize = 32;
 
-pub(crate) fn request(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Incoming,
-    asked: ResolveRequest,
-) -> Handled {
-    let Incoming { conn, session, msg, .. } = request;
-    core.author_of(request)?;
-    let Resolve { of, names, prefer } = match asked {
-        ResolveRequest::Mentions(ReachRequest { mentions_in }) => {
-            return super::reach::request(engine, core, request, &mentions_in);
+/// The content of a RESOLVE request. It has no tag: its fields say what it asks.
+#[derive(Deserialize)]
+#[serde(try_from = "ResolveFields")]
+enum ResolveRequest {
+    Mentions(String),
+    Moment(Moment),
+    MessagesOf(Name),
+    Names(Resolve),
+}
+
+#[derive(Deserialize)]
+struct ResolveFields {
+    mentions_in: Option<String>,
+    moment: Option<Moment>,
+    messages_of: Option<Name>,
+    of: Option<Sought>,
+    names: Option<Vec<String>>,
+    #[serde(default)]
+    prefer: Prefer,
+}
+
+impl TryFrom<ResolveFields> for ResolveRequest {
+    type Error = &'static str;
+
+    fn try_from(fields: ResolveFields) -> Result<Self, Self::Error> {
+        match fields {
+            ResolveFields { mentions_in: Some(text), .. } => Ok(Self::Mentions(text)),
+            ResolveFields { moment: Some(moment), .. } => Ok(Self::Moment(moment)),
+            ResolveFields { of: Some(of), names: Some(names), prefer, .. } => {
+                Ok(Self::Names(Resolve { of, names, prefer }))
+            }
+            ResolveFields { messages_of: Some(user), .. } => Ok(Self::MessagesOf(user)),
+            ResolveFields { of: None, .. } => Err("missing field `of`"),
+            ResolveFields { names: None, .. } => Err("missing field `names`"),
         }
-        ResolveRequest::Moment(MomentRequest { moment }) => {
+    }
+}
+
+pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, msg, .. } = request;
+    core.author_of(request)?;
+    let Resolve { of, names, prefer } = match parse(msg)? {
+        ResolveRequest::Mentions(text) => {
+            return super::reach::request(engine, core, request, &text);
+        }
+        ResolveRequest::Moment(moment) => {
             return super::events::locate(engine, core, request, moment);
         }
-        ResolveRequest::MessagesOf { messages_of: user } => {
-            return count_messages(engine, core, request, &user);
-        }
+        ResolveRequest::MessagesOf(user) => return count_messages(engine, core, request, &user),
         ResolveRequest::Names(asked) => asked,
     };
     if names.len() > NAMES_MAX {
-        return Err(Refusal::invalid(format!("ask for at most {NAMES_MAX} names")));
+        return Err(invalid(msg, &format!("ask for at most {NAMES_MAX} names")).into());
     }
     if session.is_empty() {
         // An operator's command changes what it finds.
@@ -63,21 +93,18 @@ pub(crate) fn request(
         only.messages = engine.storage.messages.count_sent_by(user, |_| true);
     }
     charge(engine, core, request, of, names.len());
-    request.reply(core, Event::Resolved(Resolved { found }));
+    request.reply(core, &Resolved { found });
     Ok(())
 }
 
 /// Answers an admin with the number of messages of `user` in rooms. An admin learns nothing about conversations.
-fn count_messages(engine: &LogEngine, core: &mut Core, request: Incoming, user: &str) -> Handled {
+fn count_messages(engine: &LogEngine, core: &mut Core, request: Request, user: &str) -> Handled {
     let (storage, session) = (&engine.storage, request.session);
     storage.people.must_be(Role::Admin, session).map_err(|denial| denial.of(request.msg))?;
     let is_readable_room = |id: &str| partners(id).is_none() && storage.may_read(session, id);
     let messages = storage.messages.count_sent_by(user, is_readable_room);
     charge(engine, core, request, Sought::Room, 1);
-    request.reply(
-        core,
-        Event::Resolved(Resolved { found: vec![Meaning { messages, ..Meaning::default() }] }),
-    );
+    request.reply(core, &Resolved { found: vec![Meaning { messages, ..Meaning::default() }] });
     Ok(())
 }
 
@@ -85,7 +112,7 @@ fn count_messages(engine: &LogEngine, core: &mut Core, request: Incoming, user: 
 pub(crate) fn charge(
     engine: &LogEngine,
     core: &mut Core,
-    request: Incoming,
+    request: Request,
     of: Sought,
     count: usize,
 ) {
@@ -97,7 +124,7 @@ pub(crate) fn charge(
 pub(crate) fn meaning(
     engine: &LogEngine,
     core: &Core,
-    Incoming { session, user, .. }: Incoming,
+    Request { session, user, .. }: Request,
     (of, name): (Sought, &str),
     prefer: Prefer,
 ) -> Meaning {
@@ -157,9 +184,9 @@ fn group_at(engine: &LogEngine, user: &str, text: &str) -> Option<String> {
 pub(crate) fn must_be_no_title(
     engine: &LogEngine,
     core: &Core,
-    Incoming { session, msg, .. }: Incoming,
+    Request { session, msg, .. }: Request,
     room_id: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), RefusedRequest> {
     if exists(engine, core, room_id) {
         return Ok(());
     }
@@ -170,7 +197,8 @@ pub(crate) fn must_be_no_title(
                 "this is or was the title of the room {room_id}; use that name here",
                 room_id = id
             );
-            Err(Refusal::not_allowed(text))
+            let message_id = msg.message_id.clone();
+            Err(text.refusal(|reason| RequestError::NotAllowed { message_id, reason }))
         }
         Some(_) => Err(Denial::NO_READER.of(msg)),
     }

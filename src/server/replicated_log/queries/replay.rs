@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use crate::domain::Index;
-use crate::protocol::stamped_chat::{deleted, replayed};
-use crate::protocol::{Frame, Message};
+use crate::domain::stamped_chat::{deleted, shown_entry};
+use crate::domain::{Frame, Index, Message};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
 
@@ -156,9 +155,9 @@ impl<'a> Entries<'a> {
         };
         let own = storage.messages.message(room_id, about)?.map(|it| {
             if entry.is_message() {
-                replayed(&it).to_frame()
+                shown_entry(&it, it.timestamp)
             } else {
-                deleted(&it, Some(entry.seq())).to_frame()
+                deleted(&it, Some(entry.seq()))
             }
         });
         Ok(updates.iter().map(Message::to_frame).chain(own).collect())

@@ -11,20 +11,21 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crossbeam_channel::Sender;
+use serde_json::json;
 
 use self::recent::{Choosing, Refusals};
+use crate::domain::content::login::{SignOn, SignOnStatus};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Rejection, Verdict};
-use crate::domain::sentence::{Sentence, sentence, text};
-use crate::domain::{Token, TokenId};
+use crate::domain::refusal_text::{sentence, text};
+use crate::domain::request_checks::invalid;
+use crate::domain::{Kind, Message, RefusedRequest, RequestError, Token, TokenId};
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
-use crate::protocol::content::login::{LoginAnswer, SignOn, SignOnStatus};
-use crate::protocol::{Code, Event, Message, Refusal, Wait};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, REMOVED, SignedOn, Source};
-use crate::server::core::{Core, Handled, Incoming, not_ready};
+use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::own_login::device_name;
 use crate::server::replicated_log::login::proof::link_id;
@@ -40,14 +41,16 @@ const OF_SOURCE_MAX: usize = 8;
 /// How long a request waits for the provider and the log together.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The reason with which a person is asked for a name.
-type NameNeeded = &'static str;
+/// The code and the reason with which a person is asked for a name.
+type NameNeeded = &'static [&'static str; 2];
 const NO_NAME: NameNeeded =
-    sentence!("the provider has no user name for you (claim preferred_username)");
-const FORMER_NAME: NameNeeded = sentence!("a former account had your name");
-const TAKEN_NAME: NameNeeded = sentence!("this name is taken");
-const WRONG_NAME: NameNeeded =
-    sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter");
+    &["NAME_NEEDED", sentence!("the provider has no user name for you (claim preferred_username)")];
+const FORMER_NAME: NameNeeded = &["NAME_NEEDED", sentence!("a former account had your name")];
+const TAKEN_NAME: NameNeeded = &["NAME_NEEDED", sentence!("this name is taken")];
+const WRONG_NAME: NameNeeded = &[
+    "NAME_NEEDED",
+    sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter"),
+];
 
 /// A request for a thread, with its number.
 pub(crate) type Job = (u64, SignOn);
@@ -141,17 +144,16 @@ impl SignOns {
 pub(crate) fn request(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Incoming,
+    request: Request,
     asked: SignOn,
 ) -> Handled {
-    let Incoming { conn, msg, step, .. } = request;
+    let Request { conn, msg, step, .. } = request;
     let message_id = msg.message_id.clone();
-
+    let refused = |reason| RequestError::NotAllowed { message_id: message_id.clone(), reason };
+    let failed = |reason| RequestError::NotReady { message_id: message_id.clone(), reason };
     if engine.services.sign_on.jobs.is_none() {
         let (text, setting) = (text!("this server has no identity provider"), " (--oidc-issuer)");
-        return Err(Refusal::not_allowed(format!("{text}{setting}"))
-            .advising(&[setting])
-            .saying(text));
+        return Err(refused(format!("{text}{setting}")).advising(&[setting]).saying(text).into());
     }
     let key = (message_id.clone(), token_id(&asked));
     let known = engine.services.sign_on.by_conn.remove(&conn).filter(|it| it.request == key);
@@ -169,48 +171,48 @@ pub(crate) fn request(
             if grant(&engine.storage, core, request, &asked).is_some() {
                 return Ok(());
             }
-            let busy = || not_ready("too many logins wait for the identity provider");
+            let busy = || not_ready(&message_id, "too many logins wait for the identity provider");
             engine.services.sign_on.start(core, conn, asked).ok_or_else(busy)?
         }
         Some((number, Stage::Waiting)) => number,
         Some((_, Stage::Judged(Verdict::Redirect { url, state }))) => {
-            request.reply(core, Event::Login(LoginAnswer::Begun { url, state }));
+            request.reply(core, &json!({ "kind": "begun", "url": url, "state": state }));
             return Ok(());
         }
         Some((_, Stage::Judged(Verdict::Refused(why)))) => {
             refusals.note(&asked, why.clone(), step.wall_ms);
-            let refusal = Refusal::not_allowed(why.reason).advising(why.advice);
-            return Err(Refusal { text: why.text, ..refusal });
+            let refusal = refused(why.reason).advising(why.advice);
+            return Err(RefusedRequest { text: why.text, ..refusal }.into());
         }
         Some((_, Stage::Judged(Verdict::Failed(reason)))) => {
             refusals.note(&asked, (&reason).into(), step.wall_ms);
-            return Err(Refusal::new(Code::NotReady, reason));
+            return Err(Blocked::RefuseBecause(failed(String::new()), reason));
         }
         Some((number, Stage::Judged(Verdict::Known(identity)))) => {
             if let Some(user) = engine.storage.people.name_of_subject(&identity.subject) {
                 crate::server::replicated_log::sites::must_be_at_home(
                     engine,
-                    Incoming { user, ..request },
+                    Request { user, ..request },
                 )?;
             }
             let signed = LoginEntry::SignedOn(admit(engine, core, request, &asked, identity)?);
-            let entry = Message::entry("", &signed).with_id(number.to_string());
-            engine.forward(conn, &operator_session(core, conn), entry, step);
+            let entry = Message::of(Kind::Login, "").with_id(number.to_string());
+            engine.forward(conn, &operator_session(core, conn), entry.with_content(&signed), step);
             number
         }
         Some((_, Stage::Applied(Some(denial), name))) => {
-            let refusal = denial.of(msg);
+            let refusal = denial.to_error(&message_id, msg);
             refusals.note(&asked, rejection(&refusal, &name), step.wall_ms);
-            return Err(refusal);
+            return Err(refusal.into());
         }
         Some((_, Stage::Applied(None, _))) => {
-            let ended = || Refusal::not_allowed(text!("the login has ended already"));
+            let ended = || text!("the login has ended already").refusal(refused).into();
             return grant(&engine.storage, core, request, &asked).ok_or_else(ended);
         }
     };
     let attempt = Attempt { number, request: key, stage: Stage::Waiting };
     engine.services.sign_on.by_conn.insert(conn, attempt);
-    Err(Refusal::not_ready("the sign-on takes too long").after(Wait::Answer(WAIT_MAX)))
+    Err(Blocked::WaitForAnswer(failed("the sign-on takes too long".into()), WAIT_MAX))
 }
 
 /// The id under which the servers know the token of `asked`.
@@ -220,23 +222,15 @@ fn token_id(asked: &SignOn) -> Option<TokenId> {
 }
 
 /// Answers with the token of `asked`, if an account has it.
-fn grant(
-    storage: &ReplicatedStorage,
-    core: &Core,
-    request: Incoming,
-    asked: &SignOn,
-) -> Option<()> {
+fn grant(storage: &ReplicatedStorage, core: &Core, request: Request, asked: &SignOn) -> Option<()> {
     let name =
         storage.people.signed_on_with(token_id(asked)?, token_time_ms(storage, request.step))?;
     let token = asked.token()?.reveal();
-    request.reply(
-        core,
-        Event::Login(LoginAnswer::Granted { name: name.clone(), token: token.into() }),
-    );
+    request.reply(core, &json!({ "kind": "granted", "name": name, "token": token }));
     Some(())
 }
 
-fn rejection(refusal: &Refusal, who: &str) -> Rejection {
+fn rejection(refusal: &RefusedRequest, who: &str) -> Rejection {
     Rejection { found: format!("Who: {who:?}."), ..refusal.to_string().into() }
 }
 
@@ -244,30 +238,32 @@ fn rejection(refusal: &Refusal, who: &str) -> Rejection {
 fn admit(
     engine: &mut LogEngine,
     core: &Core,
-    request: Incoming,
+    request: Request,
     asked: &SignOn,
     identity: Identity,
-) -> Result<SignedOn, Refusal> {
-    let (Incoming { msg, step, .. }, token) = (request, token_id(asked));
+) -> Result<SignedOn, Blocked> {
+    let (Request { msg, step, .. }, token) = (request, token_id(asked));
     let SignOns { choosing, refusals, .. } = &mut engine.services.sign_on;
     let who =
         if identity.is_nameless { &*identity.subject.id } else { &*identity.name }.to_string();
     let links = matches!(asked, SignOn::Finish { link: Some(_), .. });
     let signed = match name_for(&engine.storage, core, asked, &identity) {
         _ if !links && engine.storage.people.was_removed(&identity.subject) => Err(REMOVED.of(msg)),
-        Ok(name) => entry_of(&engine.storage, core, asked.clone(), Identity { name, ..identity }),
+        Ok(name) => {
+            entry_of(&engine.storage, core, msg, asked.clone(), Identity { name, ..identity })
+        }
         Err(needed) => {
-            let reason = format!("{needed}; sign on in a browser first, and choose a name");
-            let error = Refusal::not_allowed(reason);
+            let reason = format!("{}; sign on in a browser first, and choose a name", needed[1]);
+            let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
             if matches!(asked, SignOn::Finish { .. }) {
                 choosing.begin(token, identity, step.now);
-                return Err(Refusal::new(Code::NameNeeded, Sentence::fixed(needed)));
+                return Err(Blocked::RefuseAs(error, needed));
             }
-            Err(error)
+            Err(error.into())
         }
     };
     choosing.end(token);
-    signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))
+    Ok(signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))?)
 }
 
 /// The name of the account of `identity`. If a present account has the provider's name, it may be this person's, so there is no choice.
@@ -301,17 +297,17 @@ fn name_for(
 fn entry_of(
     storage: &ReplicatedStorage,
     core: &Core,
+    msg: &Message,
     asked: SignOn,
     identity: Identity,
-) -> Result<SignedOn, Refusal> {
-    let token = token_id(&asked).ok_or_else(|| Refusal::invalid("it asks for no token"))?;
+) -> Result<SignedOn, RefusedRequest> {
+    let token = token_id(&asked).ok_or_else(|| invalid(msg, "it asks for no token"))?;
     let mut signed =
         SignedOn { identity, token, source: Source::Jwt, device: String::new(), link: None };
     if let SignOn::Finish { device, link, .. } = asked {
         (signed.source, signed.device) = (Source::Browser, device_name(&device));
         if let Some((name, proof)) = link {
-            let proof =
-                Token::parse(&proof).ok_or_else(|| Refusal::invalid("link has no token"))?;
+            let proof = Token::parse(&proof).ok_or_else(|| invalid(msg, "link has no token"))?;
             let now_ms = storage.log_time_ms();
             let invites = |account: &Account| account.token(&proof.id(), now_ms) == Some(true);
             let is_invitation = storage.account(&name).is_some_and(invites);
@@ -325,7 +321,7 @@ fn entry_of(
         && storage.people.name_of_subject(&signed.identity.subject).is_none()
     {
         let text = text!("there are {count} accounts", count = most);
-        return Err(Refusal::limit_of(text, "--accounts-max"));
+        return Err(RefusedRequest::limit(&msg.message_id, text, "--accounts-max"));
     }
     Ok(signed)
 }

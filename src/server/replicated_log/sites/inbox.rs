@@ -13,8 +13,7 @@ use super::leader::Context;
 use super::link::Versions;
 use super::localiser::{Localised, Localiser, Progress};
 use super::mesh::Mesh;
-use crate::domain::Index;
-use crate::protocol::RecordType;
+use crate::domain::{Index, Kind};
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::standing::Standing;
 use crate::server::chat_state::sites::{Change, Stamp};
@@ -183,9 +182,11 @@ impl Arrival {
     /// The session in whose order it must stay.
     fn session(&self) -> Option<String> {
         let Change::Request(request) = &self.change else { return None };
-        request.entry.session.clone().filter(|_| {
-            matches!(request.entry.record_type(), RecordType::Chat | RecordType::Delete)
-        })
+        request
+            .entry
+            .session
+            .clone()
+            .filter(|_| matches!(request.entry.kind(), Kind::Chat | Kind::Delete))
     }
 
     /// Whether its link and this site are ready for it. `awaited` is what lacks files, if that is known now.

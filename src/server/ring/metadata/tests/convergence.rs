@@ -3,7 +3,6 @@
 use super::super::*;
 use crate::domain::Incarnation;
 use crate::network::transport::Outbox;
-use crate::protocol::Envelope;
 
 fn ids(names: &[&str]) -> BTreeSet<NodeId> {
     names.iter().copied().map(NodeId::from).collect()
@@ -71,7 +70,7 @@ fn converges(seed: u64) {
     let mut rng = fastrand::Rng::with_seed(seed);
     let names = ["n1", "n2", "n3", "n4"];
     let mut servers: Vec<Server> = names.iter().map(|id| Server::new(id, &names)).collect();
-    let mut links: BTreeMap<(usize, usize), Vec<Envelope>> = BTreeMap::new();
+    let mut links: BTreeMap<(usize, usize), Vec<Message>> = BTreeMap::new();
     let mut leader = 0;
     let mut given: BTreeSet<String> = BTreeSet::new();
     servers[0].lead(term(1, "n1"));
@@ -134,7 +133,7 @@ fn converges(seed: u64) {
 /// message in eight is lost.
 fn deliver(
     servers: &mut [Server],
-    links: &mut BTreeMap<(usize, usize), Vec<Envelope>>,
+    links: &mut BTreeMap<(usize, usize), Vec<Message>>,
     rng: &mut fastrand::Rng,
     all: bool,
 ) {
@@ -152,9 +151,7 @@ fn deliver(
         links.retain(|_, queue| !queue.is_empty());
         let Some(link) = rng.choice(links.keys().copied().collect::<Vec<_>>()) else { return };
         let msg = links.get_mut(&link).unwrap().remove(0);
-        servers[link.1].step(|store, view, cm| {
-            store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
-        });
+        servers[link.1].step(|store, view, cm| store.handle_message(&msg, view, cm));
         if !all && rng.u32(..3) == 0 {
             return;
         }
